@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { etcdApi, type EtcdApi } from '../test/instruments/etcd-api.ts'
-import { clientsOf } from '../test/integration/support/cluster.ts'
+import { loadClients } from '../test/integration/support/cluster.ts'
 import { expectDone } from '../test/integration/support/run-events.ts'
 import { newSite } from '../test/integration/support/site.ts'
 import { hostOutput, labReset, type NodeName } from '../test/lab/lab.ts'
@@ -17,7 +17,7 @@ await labReset(hosts)
 const site = await newSite({ nodes: hosts, settings: { 'quota-backend-bytes': '4GiB' }, backup: { every: '90d' } })
 await expectDone(site.run('up'))
 for (const host of hosts) await hostOutput(host, 'systemctl stop etcd-backup.timer')
-const { endpoints, tls } = await clientsOf(site)
+const { endpoints, tls } = await loadClients(site)
 const members = endpoints.map(({ url }) => etcdApi(url, tls))
 try {
   await fill()
@@ -46,9 +46,9 @@ try {
 /** Writes 1 GiB in values of 100 KiB. */
 async function fill(): Promise<void> {
   const value = 'x'.repeat(100 * 1024)
-  let left = (1024 * 1024) / 100
+  let remaining = (1024 * 1024) / 100
   const write = async (api: EtcdApi): Promise<void> => {
-    while (left-- > 0) await api.put(`filled/${Math.ceil(left)}`, value, timeoutMs)
+    while (remaining-- > 0) await api.put(`filled/${Math.ceil(remaining)}`, value, timeoutMs)
   }
   await Promise.all([...members, ...members].map(write))
   await sleep(5000)

@@ -34,7 +34,8 @@ try {
   const costs: Cost[] = []
   const writes: Write[] = []
   const writingWhile = async (phase: Write['phase'], work: () => Promise<unknown>): Promise<void> => {
-    const [writer, startMs] = [new Scene(site), performance.now()]
+    const writer = new Scene(site)
+    const startMs = performance.now()
     scene.atEnd(() => writer.end())
     writer.repeat({ workers: 4, pauseMs: 30 }, async (turn) => {
       const begunMs = performance.now()
@@ -57,7 +58,8 @@ try {
 
   const seconds = Math.max(...costs.map((cost) => cost.seconds))
   const memoryMB = (Math.max(...costs.map((cost) => cost.memoryMiB)) * 2 ** 20) / 1e6
-  const [without, during] = [p99(of('before', 'after')), p99(of('during'))]
+  const without = p99(of('before', 'after'))
+  const during = p99(of('during'))
   const row = [
     `${seconds.toFixed(1)} s (limit ${limit.seconds})`,
     `${Math.max(...costs.map((cost) => cost.cpuSeconds)).toFixed(1)} s`,

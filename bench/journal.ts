@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import type { BackupsJson } from '#features/backups/list.ts'
 import { etcdApi } from '../test/instruments/etcd-api.ts'
-import { clientsOf } from '../test/integration/support/cluster.ts'
+import { loadClients } from '../test/integration/support/cluster.ts'
 import { newCluster } from '../test/integration/support/new-cluster.ts'
 import { eventsOf, eventText, expectDone } from '../test/integration/support/run-events.ts'
 import { hostOutput, type NodeName } from '../test/lab/lab.ts'
@@ -16,17 +16,20 @@ import { median, quantile } from './median.ts'
  * A replay follows. Then a host misses MISSED revisions, and comes back. At last, a backup is restored with the journal of HOURS at ten writes
  * a second, which are sent in minutes. A value of 0 leaves a part out.
  */
-const [rounds, missed] = [Number(process.argv[2] ?? 3), Number(process.argv[3] ?? 1_000_000)]
+const rounds = Number(process.argv[2] ?? 3)
+const missed = Number(process.argv[3] ?? 1_000_000)
 const hours = Number(process.argv[4] ?? 6)
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const [perSecond, intervalMs] = [300, 60_000]
+const perSecond = 300
+const intervalMs = 60_000
 
 const site = await newCluster(hosts, { backup: { every: '90d', journal: '1m' } })
 await onAll('systemctl stop etcd-backup.timer etcd-backup-journal.timer')
 await expectDone(site.run('backup now'))
-const { endpoints, tls } = await clientsOf(site)
+const { endpoints, tls } = await loadClients(site)
 const members = endpoints.map(({ url }) => etcdApi(url, tls))
-let [written, revision] = [0, 0]
+let written = 0
+let revision = 0
 try {
   const rows = [
     ...(rounds > 0 ? await usualRuns() : []),
@@ -40,11 +43,13 @@ try {
 }
 
 async function usualRuns(): Promise<string[][]> {
-  const [without, during, runsS]: [number[], number[], number[]] = [[], [], []]
+  const without: number[] = []
+  const during: number[] = []
+  const runsS: number[] = []
   for (let round = 0; round < rounds; round++) {
     without.push(quantile(await write(), 0.99))
-    const runs = hosts.map(async (host, place) => {
-      await sleep((place * intervalMs) / hosts.length)
+    const runs = hosts.map(async (host, hostIndex) => {
+      await sleep((hostIndex * intervalMs) / hosts.length)
       const begun = performance.now()
       await hostOutput(host, 'systemctl start etcd-backup-journal')
       runsS.push((performance.now() - begun) / 1000)
@@ -59,7 +64,8 @@ async function usualRuns(): Promise<string[][]> {
   const run = await site.run(['snapshot test', '--revision', String(revision)], { timeoutMs: 600_000 })
   const replayMs = eventsOf(run, 'task-end').find(({ id }) => id === 'replay')?.durationMs
   if (run.code !== 0 || replayMs === undefined) throw new Error(eventText(run))
-  const [before, after] = [median(without), median(during)]
+  const before = median(without)
+  const after = median(during)
   return [
     ['longest run of the journal', `${Math.max(...runsS).toFixed(1)} s`, 'below 60 s'],
     [
@@ -89,7 +95,8 @@ async function returningHost(): Promise<string[][]> {
   while ((await Promise.race([returning, sleep(0)])) === undefined) during.push(...(await write(serving)))
   // `status` knows only the gaps after the newest backup.
   const { spans = [] } = JSON.parse((await site.run('backup list')).stdout) as BackupsJson
-  const [before, after] = [quantile(usual, 0.99), quantile(during, 0.99)]
+  const before = quantile(usual, 0.99)
+  const after = quantile(during, 0.99)
   return [
     [
       `99th percentile of writes, while a host returns that has missed ${missed} revisions`,

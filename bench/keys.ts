@@ -52,8 +52,8 @@ async function row(work: string, words: string[], mostSeconds: number): Promise<
 }
 
 async function expectKeys(prefix: string, expected: number): Promise<void> {
-  const { count: found } = await kv.range(prefixRange(Buffer.from(prefix)), { countOnly: true })
-  if (found !== expected) throw new Error(`only ${found} of ${expected} keys have come back`)
+  const { count: actual } = await kv.range(prefixRange(Buffer.from(prefix)), { countOnly: true })
+  if (actual !== expected) throw new Error(`only ${actual} of ${expected} keys have come back`)
 }
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { sourceHash } from '../test/gate/where-run.ts'
-import { buildReleasedProgram, releasedCommits } from '../test/instruments/released-program.ts'
+import { buildReleasedProgram, lastRelease } from '../test/instruments/released-program.ts'
 import { labUp } from '../test/lab/lab.ts'
 import { printError } from '../test/lab/print-error.ts'
 import { clientTable } from './clients/report.ts'
@@ -33,8 +33,7 @@ try {
 async function bench(options: Options): Promise<void> {
   const say = (line: string): void => void process.stderr.write(`${line}\n`)
   const folder = await mkdtemp(join(tmpdir(), 'etcd-bench-'))
-  const last = releasedCommits.at(-1)
-  const released = last && options.peers.includes('released') ? await buildReleasedProgram(last) : undefined
+  const released = options.peers.includes('released') ? await buildReleasedProgram(lastRelease) : undefined
   try {
     const hasClients = options.only.includes('clients')
     const isSmall = options.only.some((part) => part !== 'clients' && !largeWorks.some((work) => work === part))
@@ -44,7 +43,7 @@ async function bench(options: Options): Promise<void> {
     await labUp({ hosts: options.only.includes('five') ? 5 : hasClients ? 4 : 3, say })
     const release = await unpackRelease(folder)
     const { rounds, only } = options
-    const run: Bench = { rounds, release, bin, released: released?.program, folder, say }
+    const run: Bench = { rounds, release, bin, released, folder, say }
     const measured: Measured[] = []
     for (const situation of situationsOf(options)) measured.push(...(await measureSituation(situation, run)))
     const steps: Steps[] = []
@@ -77,7 +76,6 @@ async function bench(options: Options): Promise<void> {
     }
     if (allLarge.length > 0) process.stdout.write(`\n${largeText(allLarge)}\n`)
   } finally {
-    released?.remove()
     await rm(folder, { recursive: true, force: true })
   }
 }
@@ -117,7 +115,7 @@ function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] 
 
 async function versionSeconds({ folder, rounds }: Bench): Promise<number> {
   const seconds: number[] = []
-  for (let left = rounds * 5; left > 0; left--)
+  for (let remaining = rounds * 5; remaining > 0; remaining--)
     seconds.push((await measure(ownCommand(['--version'], { folder }, []), folder)).cost.seconds)
   return median(seconds)
 }

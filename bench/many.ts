@@ -22,8 +22,8 @@ const counts = [1, 10, 33, 67] as const
 export async function measureMany(bench: Bench): Promise<Many> {
   const names = nodes.slice(0, 3)
   await labReset(names)
-  const ways = await openWays(names, { rttMs: 0 }, bench.folder)
-  const site = await makeSite({ ...bench, ways, folder: join(bench.folder, 'many') })
+  const hostAccess = await openWays(names, { rttMs: 0 }, bench.folder)
+  const site = await makeSite({ ...bench, ways: hostAccess, folder: join(bench.folder, 'many') })
   await measure(ownCommand(['up', '--json'], site), site.folder)
   const inventories = Array.from({ length: Math.max(...counts) }, (_, index) => `inventory-${index + 1}.mjs`)
   for (const name of inventories) await copyFile(join(site.folder, inventoryName), join(site.folder, name))
@@ -44,11 +44,12 @@ export async function measureMany(bench: Bench): Promise<Many> {
       bench.say(`status of ${count} clusters, ${round}`)
     }
   }
-  await ways.close()
+  await hostAccess.close()
   const of = (kind: keyof typeof costs, index: number, key: keyof Cost): number =>
     median((costs[kind][index] ?? []).map((cost) => cost[key]))
   const steps = counts.slice(1).map((count, index) => {
-    const [from, to] = [(counts[index] ?? 0) * names.length, count * names.length]
+    const from = (counts[index] ?? 0) * names.length
+    const to = count * names.length
     const perHost = (key: keyof Cost): number => {
       const added = (kind: keyof typeof costs): number => of(kind, index + 1, key) - of(kind, index, key)
       return (added('status') - added('logins')) / (to - from)

@@ -15,7 +15,8 @@ export async function publish(measured: {
   large?: readonly LargeRow[]
   clients?: ClientReport
 }): Promise<void> {
-  const [small, rows] = [join(root, 'bench/result.json'), join(root, 'bench/large/result.json')]
+  const small = join(root, 'bench/result.json')
+  const rows = join(root, 'bench/large/result.json')
   const report = measured.report ?? (JSON.parse(await readFile(small, 'utf8')) as Report)
   const large = mergeRows(JSON.parse(await readFile(rows, 'utf8')) as LargeRow[], measured.large ?? [])
   const ofClients = join(root, 'bench/clients/result.json')

@@ -3,7 +3,7 @@ import { basename, join } from 'node:path'
 import type { BinaryFile } from '#binaries/cache.ts'
 import { getBinaries } from '#binaries/get.ts'
 import { mustRun } from '../test/lab/process.ts'
-import { newestRelease } from '../test/lab/releases/prepare.ts'
+import { newestAvailableRelease } from '../test/lab/releases/prepare.ts'
 import { architecture } from '../test/lab/releases/versions.ts'
 
 /** All tools install the same binaries. */
@@ -20,7 +20,7 @@ export interface Release {
 }
 
 export async function unpackRelease(into: string): Promise<Release> {
-  const { version, tarball } = await newestRelease()
+  const { version, tarball } = await newestAvailableRelease()
   await mustRun('tar', ['-xzf', tarball, '--no-same-owner', '-C', into])
   const folder = join(into, (await mustRun('tar', ['-tzf', tarball])).split('/')[0] ?? '')
   const packed = join(into, 'packed.tar.gz')

@@ -58,9 +58,9 @@ function processesTable(measured: readonly Measured[]): string | undefined {
 function tableByTool(measured: readonly Measured[], textOf: (measured: Measured) => string): string | undefined {
   if (measured.length === 0) return undefined
   const tools = [...new Set(measured.map(({ tool }) => tool))]
-  const rows = [...Map.groupBy(measured, placeText)].map(([place, same]) => {
+  const rows = [...Map.groupBy(measured, placeText)].map(([label, same]) => {
     const texts = new Map(same.map((each) => [each.tool, textOf(each)]))
-    return [place, ...tools.map((tool) => texts.get(tool) ?? '–')]
+    return [label, ...tools.map((tool) => texts.get(tool) ?? '–')]
   })
   return markdownTable(['work', ...tools], rows)
 }

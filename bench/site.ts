@@ -23,14 +23,14 @@ export const inventoryName = 'inventory.mjs'
 
 /** Creates the directory with an inventory for etcd-deploy. */
 export async function makeSite(site: Site, moreKeys: object = {}): Promise<Site> {
-  const { folder, ways, release, withSudo } = site
+  const { folder, ways: hostAccess, release, withSudo } = site
   const login = withSudo ? { user: 'ops', sudo: { password: { file: stateFiles.opsPassword } } } : { user: 'root' }
   await mkdir(folder, { recursive: true })
   const inventory = {
     cluster: 'bench',
     version: release.version,
-    nodes: Object.fromEntries(ways.hosts.map(({ name, address, ssh }) => [name, { address, ssh }])),
-    ssh: { ...login, key: stateFiles.key, knownHosts: ways.knownHosts, agent: false, config: false },
+    nodes: Object.fromEntries(hostAccess.hosts.map(({ name, address, ssh }) => [name, { address, ssh }])),
+    ssh: { ...login, key: stateFiles.key, knownHosts: hostAccess.knownHosts, agent: false, config: false },
     binaries: withSudo ? { folder: release.folder } : { file: release.tarball },
     ...moreKeys,
   }

@@ -50,7 +50,7 @@ export interface Bench {
 export async function measureSituation(situation: Situation, bench: Bench): Promise<Measured[]> {
   const { works: wanted, hosts, tools, ...link } = situation
   const names = nodes.slice(0, hosts)
-  const ways = await openWays(names, link, bench.folder)
+  const hostAccess = await openWays(names, link, bench.folder)
   const samples: Sample[] = []
   try {
     for (let round = 1; round <= bench.rounds; round++) {
@@ -59,7 +59,7 @@ export async function measureSituation(situation: Situation, bench: Bench): Prom
         await labReset(names)
         // With a new directory the other tools, too, begin without certificates.
         const folder = await mkdtemp(join(bench.folder, `${tool}-`))
-        const site = await makeSite({ ...bench, ways, folder, withSudo: link.withSudo })
+        const site = await makeSite({ ...bench, ways: hostAccess, folder, withSudo: link.withSudo })
         for (const work of works.filter((each) => each === 'fresh' || wanted.includes(each))) {
           const sample = await sampleOf(tool, work, site)
           if (sample === undefined || !wanted.includes(work)) continue
@@ -69,7 +69,7 @@ export async function measureSituation(situation: Situation, bench: Bench): Prom
       }
     }
   } finally {
-    await ways.close()
+    await hostAccess.close()
   }
   // Later work uses three hosts. Members without their peers would keep a processor busy with elections.
   if (hosts > 3) await labReset(names.slice(3))
@@ -107,7 +107,8 @@ async function sampleOf(tool: Tool, work: Work, site: Site): Promise<Sample | un
   site.ways.bytes()
   const names = site.ways.hosts.map(({ name }) => name)
   const cpuBefore = await hostsCpuSeconds(names)
-  const [first, before] = [await lastPid(), await lastPid()]
+  const first = await lastPid()
+  const before = await lastPid()
   const { cost, stdout } = await measure(command, site.folder)
   const ofReading = before - first
   const processes = (await lastPid()) - before - ofReading

@@ -29,10 +29,10 @@ export interface Steps {
 export async function measureSteps(rttMs: number, bench: Bench): Promise<Steps> {
   const names = nodes.slice(0, 3)
   await labReset(names)
-  const ways = await openWays(names, { rttMs }, bench.folder)
+  const hostAccess = await openWays(names, { rttMs }, bench.folder)
   const hosts: Host[] = []
   try {
-    const site = await makeSite({ ...bench, ways, folder: await mkdtemp(join(bench.folder, 'steps-')) })
+    const site = await makeSite({ ...bench, ways: hostAccess, folder: await mkdtemp(join(bench.folder, 'steps-')) })
     await measure(ownCommand(['up', '--json'], site), site.folder)
     const cluster = await loadInventory(join(site.folder, inventoryName))
     hosts.push(...(await logIn(cluster)))
@@ -50,7 +50,7 @@ export async function measureSteps(rttMs: number, bench: Bench): Promise<Steps> 
     return { rttMs, seconds: medians(rounds) }
   } finally {
     for (const host of hosts) host.close()
-    await ways.close()
+    await hostAccess.close()
   }
 }
 
@@ -68,8 +68,11 @@ function stepsOf(cluster: Cluster, { programs }: Release): Record<string, (host:
       await lock.release()
     },
     'read the hosts, for the checks and for each quorum check': (host) => {
-      const own = cluster.nodes.filter(({ name }) => name === host.name)
-      return run(host, ...own.flatMap((node) => [hostProbe(cluster, node).script, etcdProbe(cluster, node).script]))
+      const hostNodes = cluster.nodes.filter(({ name }) => name === host.name)
+      return run(
+        host,
+        ...hostNodes.flatMap((node) => [hostProbe(cluster, node).script, etcdProbe(cluster, node).script]),
+      )
     },
     'etcd and etcdctl: receive': (host) =>
       run(host, { text: 'read -r _ size <&3; head -c "$size" <&3 >/var/tmp/etcd.gz', files }),

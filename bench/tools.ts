@@ -18,13 +18,13 @@ export function commandFor(tool: Tool, work: Work, site: Site): Command | undefi
   if (work === 'status' && tool !== 'shell') return undefined
   // Compressed or not, the other work is the same.
   if (work !== 'fresh' && tool === 'shell packed') return undefined
-  const { folder, ways, release, bin } = site
+  const { folder, ways: hostAccess, release, bin } = site
   const script = join(import.meta.dirname, 'peers', `${scripts[tool] ?? tool}.sh`)
   return {
-    args: [script, work, folder, ...ways.hosts.map(({ name, address }) => `${name}=${address}`)],
+    args: [script, work, folder, ...hostAccess.hosts.map(({ name, address }) => `${name}=${address}`)],
     env: {
       PATH: `${bin}:${environment.PATH}`,
-      SSH_CONFIG: ways.sshConfig,
+      SSH_CONFIG: hostAccess.sshConfig,
       RELEASE: release.folder,
       ...(tool === 'shell' ? {} : { PACKED: tool === 'shell packed' ? release.packed : release.tarball }),
       ...(tool === 'mitogen' ? { ANSIBLE_STRATEGY: 'mitogen_linear' } : {}),

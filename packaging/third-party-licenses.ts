@@ -30,10 +30,15 @@ export function packageDirectory(module: string): string | undefined {
 function licenseText(directory: string): string {
   const { name, version } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Record<string, string>
   // amaro keeps the licence of SWC, whose code it contains, in dist/.
-  const files = globSync(['*', 'dist/*'], { cwd: directory }).filter((file) =>
-    /^(dist\/)?(licen[cs]e|notice|copying|copyright)/i.test(file),
-  )
+  const files = globSync(['*', 'dist/*'], { cwd: directory })
+    .filter((file) => /^(dist\/)?(licen[cs]e|notice|copying|copyright|third.party)/i.test(file))
+    .toSorted()
+    .map((file) => join(directory, file))
+  // These are published without the licence of their repository.
+  if (/^@zxcvbn-ts\/(core|language-)/.test(name ?? ''))
+    files.unshift(join(import.meta.dirname, 'licenses/zxcvbn-ts.txt'))
+  if (name === '@bufbuild/protobuf') files.unshift(join(import.meta.dirname, 'licenses/bufbuild-protobuf.txt'))
   if (files.length === 0) throw new Error(`${directory} has no licence file, so it must not be bundled`)
-  const texts = files.toSorted().map((file) => readFileSync(join(directory, file), 'utf8').trim())
+  const texts = files.map((file) => readFileSync(file, 'utf8').trim())
   return `${name} ${version}\n\n${texts.join('\n\n')}\n`
 }

@@ -3,13 +3,14 @@ import {
   backupTimers,
   binaries,
   certificates,
-  convertMembers,
   definePlaybook,
   directories,
   etcdctl,
   rememberFormed,
   stage,
 } from 'etcd-deploy'
+
+import { convertMembers } from '#features/adoption/conversion/steps.ts'
 
 /** Takes over members that another tool has set up, one at a time. Their data stays where it is. */
 export default definePlaybook({

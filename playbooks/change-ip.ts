@@ -1,24 +1,22 @@
 import {
   accounts,
-  addressStages,
   backupTimers,
   binaries,
   certificates,
   configuration,
-  backUpData,
   definePlaybook,
   directories,
-  etcdctl,
-  restartAtNewPeerUrl,
   discardRollbackFiles,
-  start,
-  updatePeerUrls,
-  redirectOldAddresses,
+  etcdctl,
   rememberFormed,
-  removeRedirects,
-  type AddressStage,
+  start,
   type Playbook,
 } from 'etcd-deploy'
+
+import { backUpData } from '#features/addresses/back-up-data.ts'
+import { redirectOldAddresses, removeRedirects } from '#features/addresses/redirect-addresses.ts'
+import { addressStages, type AddressStage } from '#features/addresses/stages.ts'
+import { restartAtNewPeerUrl, updatePeerUrls } from '#features/addresses/update-peer-urls.ts'
 
 /** Installs accounts and binaries too, because a member's new host may have nothing but a copy of its data. */
 const files = [accounts, directories, binaries, discardRollbackFiles, certificates]

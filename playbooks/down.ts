@@ -1,12 +1,7 @@
-import {
-  definePlaybook,
-  removeBackupTimer,
-  removeFiles,
-  archiveData,
-  stage,
-  disableMember,
-  type Playbook,
-} from 'etcd-deploy'
+import { definePlaybook, stage, type Playbook } from 'etcd-deploy'
+
+import { removeBackupTimer } from '#features/backups/job/steps.ts'
+import { archiveData, disableMember, removeFiles } from '#features/cluster/down/steps.ts'
 
 /** Stops the cluster and removes its files. The data is renamed, or deleted with `purge`. */
 export default function down({ purge }: { purge: boolean }): Playbook {

@@ -1,23 +1,21 @@
 import {
   accounts,
-  addMember,
   backupTimers,
   binaries,
   certificates,
   configuration,
   definePlaybook,
   directories,
-  etcdctl,
-  joinStages,
   discardRollbackFiles,
-  promote,
+  etcdctl,
   rememberFormed,
-  rootLogin,
-  afterRemoval,
-  archiveFormerData,
-  startNewMember,
   type Playbook,
 } from 'etcd-deploy'
+
+import { addMember, joinStages, promote, startNewMember } from '#features/members/add-steps.ts'
+import { archiveFormerData } from '#features/members/archive-old-data.ts'
+import { afterRemoval } from '#features/members/remove-steps.ts'
+import { rootLogin } from '#steps/login/root-login.ts'
 
 const joining = joinStages([
   {

@@ -1,17 +1,9 @@
-import {
-  backupTimers,
-  certificates,
-  configuration,
-  definePlaybook,
-  etcdctl,
-  leaveCluster,
-  leaveStages,
-  onRemovedHost,
-  removeBackupTimer,
-  removeFiles,
-  archiveData,
-  disableMember,
-} from 'etcd-deploy'
+import { backupTimers, certificates, configuration, definePlaybook, etcdctl } from 'etcd-deploy'
+
+import { removeBackupTimer } from '#features/backups/job/steps.ts'
+import { removeControllerFiles } from '#features/cluster/down/controller-files.ts'
+import { archiveData, disableMember, removeFiles } from '#features/cluster/down/steps.ts'
+import { leaveCluster, leaveStages, onRemovedHost } from '#features/members/remove-steps.ts'
 
 /** These stages change no file of the other members, so they can run while another operation is paused. */
 export const leaving = leaveStages([
@@ -19,7 +11,13 @@ export const leaving = leaveStages([
   {
     name: 'the removed member is gone from its host',
     brings: 'off its host',
-    steps: onRemovedHost([removeBackupTimer, disableMember, archiveData({ purge: false }), removeFiles]),
+    steps: onRemovedHost([
+      removeBackupTimer,
+      removeControllerFiles,
+      disableMember,
+      archiveData({ purge: false }),
+      removeFiles,
+    ]),
   },
 ])
 

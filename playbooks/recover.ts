@@ -7,8 +7,6 @@ import {
   directories,
   discardRollbackFiles,
   etcdctl,
-  leaveCluster,
-  leaveStages,
   rememberFormed,
   resetRootPassword,
   restoreData,
@@ -17,10 +15,15 @@ import {
   start,
 } from 'etcd-deploy'
 
-// `recover` and `snapshot restore` form a cluster through one member: `restoreFirstMember`, `startFirstMember`,
-// member-add.ts for each further node, and then up.ts. A small file needs only up.ts. See docs/recovery-states.md.
+import { leaveCluster, leaveStages } from '#features/members/remove-steps.ts'
 
-/** No client is served yet, and the unit stays disabled, so the data can still be corrected or replaced. */
+// `recover` and `snapshot restore` bootstrap a cluster from one member: `restoreFirstMember`, `startFirstMember`,
+// member-add.ts for each further node, and then up.ts. A small snapshot needs only up.ts. See docs/recovery-states.md.
+
+/**
+ * Restores the data of the first member. Its unit stays disabled and serves no client, so the data can still be
+ * corrected or replaced.
+ */
 export const restoreFirstMember = definePlaybook({
   name: 'recover',
   stages: [
@@ -37,7 +40,7 @@ export const restoreFirstMember = definePlaybook({
   ],
 })
 
-/** From here on, the new cluster may have writes that no other source has. */
+/** Starts the first member. From here on, the new cluster may have writes that no snapshot or old member has. */
 export const startFirstMember = definePlaybook({
   name: 'recover',
   stages: [stage('the first member serves', [configuration, start, resetRootPassword, rememberFormed, rollingRestart])],

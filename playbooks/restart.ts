@@ -1,4 +1,7 @@
-import { definePlaybook, discardRollbackFiles, restartAll, stage, startBeforeRestart, type Playbook } from 'etcd-deploy'
+import { definePlaybook, discardRollbackFiles, stage, type Playbook } from 'etcd-deploy'
+
+import { restartAll } from '#steps/rolling-restart.ts'
+import { startBeforeRestart } from '#steps/start.ts'
 
 /** Restarts members that were started before `sinceMs`, one at a time, the leader last. */
 export default function restart(sinceMs: number): Playbook {

@@ -1,6 +1,5 @@
 import {
   backupTimers,
-  caStages,
   certificates,
   configuration,
   definePlaybook,
@@ -8,26 +7,27 @@ import {
   etcdctl,
   rollingRestart,
   start,
-  type CaStage,
   type Playbook,
 } from 'etcd-deploy'
 
-const roll = [discardRollbackFiles, certificates, start, rollingRestart]
-const leaves = [discardRollbackFiles, certificates, start]
+import { caStages, type CaStage } from '#features/certificates/rotate/ca-stages.ts'
+
+const installAndRestart = [discardRollbackFiles, certificates, start, rollingRestart]
+const installOnly = [discardRollbackFiles, certificates, start]
 
 const trustBoth: CaStage = {
   name: 'members trust the old and the new CA',
   target: 'trust both',
-  steps: roll,
+  steps: installAndRestart,
   pause: 'give every client the new bundle of CAs',
 }
 const newLeaves: CaStage = {
   name: 'certificates of the new CA',
   target: 'issue from the new',
-  steps: leaves,
+  steps: installOnly,
   pause: 'give every client a certificate of the new CA',
 }
-const trustNew: CaStage = { name: 'members trust only the new CA', target: 'trust the new', steps: roll }
+const trustNew: CaStage = { name: 'members trust only the new CA', target: 'trust the new', steps: installAndRestart }
 
 /** Replaces the CA without downtime. etcd reads trusted CAs only when it starts, but certificates at each handshake. */
 export const rotateCa = definePlaybook({
@@ -48,8 +48,8 @@ export const replaceExpiredCa = definePlaybook({
   stages: caStages([newAtOnce, trustNew]),
 })
 
-const oldLeaves: CaStage = { name: 'certificates of the old CA', target: 'trust both', steps: leaves }
-const trustOld: CaStage = { name: 'members trust only the old CA', target: 'trust the old', steps: roll }
+const oldLeaves: CaStage = { name: 'certificates of the old CA', target: 'trust both', steps: installOnly }
+const trustOld: CaStage = { name: 'members trust only the old CA', target: 'trust the old', steps: installAndRestart }
 
 /**
  * Rolls a rotation back, which is possible as long as the members trust the old CA. `handedOut` means that clients may
@@ -64,14 +64,15 @@ export function abortCa({ handedOut }: { handedOut: boolean }) {
 }
 
 /**
- * Adds the steps that update how `etcdctl` and the backups on a host reach their member. Unlike the certificates of our
- * own CA, those of a signer may lack the name localhost.
+ * Adds the steps that update how `etcdctl` and the backups on a host reach their member. These normally use localhost,
+ * a name that certificates from an external signer may lack.
  */
 export function withLocalNames(playbook: Playbook): Playbook {
   const stages = playbook.stages.map((stage, index, all): typeof stage => ({
     ...stage,
     steps: [...stage.steps, etcdctl, backupTimers],
-    // The last stage also needs the current `etcdctl` script, which a run interrupted after its last restart lacks.
+    // A run that was interrupted after its last restart has not updated the `etcdctl` script. So the last stage counts
+    // as reached only with the current script.
     reached: (desired, observed) =>
       stage.reached(desired, observed) && (index < all.length - 1 || etcdctl.next(desired, observed).length === 0),
   }))

@@ -1,8 +1,8 @@
 import { certificates, definePlaybook, discardRollbackFiles, stage, start } from 'etcd-deploy'
 
 /**
- * Replaces certificates without a restart, as etcd reads them at each handshake. `start` waits for members that failed
- * with expired ones.
+ * Replaces certificates without a restart, as etcd reads them at each handshake. `start` waits for members that had
+ * failed because their certificates had expired.
  */
 export default definePlaybook({
   name: 'rotate-certs',

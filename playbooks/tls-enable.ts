@@ -5,13 +5,14 @@ import {
   configuration,
   definePlaybook,
   directories,
-  etcdctl,
-  restartAtNewPeerUrl,
   discardRollbackFiles,
+  etcdctl,
   rollingRestart,
   start,
-  tlsStages,
 } from 'etcd-deploy'
+
+import { restartAtNewPeerUrl } from '#features/addresses/update-peer-urls.ts'
+import { tlsStages } from '#features/certificates/tls-enable/tls-stages.ts'
 
 const files = [accounts, directories, discardRollbackFiles, certificates]
 

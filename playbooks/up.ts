@@ -14,6 +14,7 @@ import {
   reportCluster,
   resetRootPassword,
   restoreData,
+  revokedConnections,
   rollingRestart,
   stage,
   start,
@@ -43,4 +44,4 @@ export default definePlaybook({
 })
 
 /** `up` and `plan` continue with these, in this order. `etcd-deploy run` uses only the default export of a file. */
-export const followUps = [usersAndRoles, reportCluster, deliveries, protections]
+export const followUps = [usersAndRoles, reportCluster, deliveries, protections, revokedConnections]

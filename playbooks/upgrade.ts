@@ -1,34 +1,31 @@
 import {
-  awaitStorageVersion,
   backupTimers,
   binaries,
-  cancelDowngrade,
   certificates,
   configuration,
   definePlaybook,
-  downgradeStage,
-  enableDowngrade,
-  etcdctl,
-  stageBinaries,
   discardRollbackFiles,
-  snapshotOften,
-  snapshotStage,
+  etcdctl,
   stage,
   start,
-  upgradeMembers,
-  upgradeStopped,
-  writeEntries,
   type Playbook,
 } from 'etcd-deploy'
 
+import { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade } from '#features/upgrade/downgrade.ts'
+import { restartWithFrequentSnapshots, snapshotStage, writeEntries } from '#features/upgrade/force-raft-snapshot.ts'
+import { stageBinaries } from '#features/upgrade/stage-binaries.ts'
+import { upgradeMembers, upgradeStopped } from '#features/upgrade/steps.ts'
+
 /**
- * Changes the release of etcd, one member at a time. `past`: the next minor version may be unable to read log entries
- * up to this raft index.
+ * Changes the release of etcd, one member at a time. If `past` is set, the next minor version may be unable to read the
+ * log entries up to this raft index, so all members first take a raft snapshot beyond it.
  */
 export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?: 'begun' | 'cancelled' }): Playbook {
   const prepare = [discardRollbackFiles, start, stageBinaries]
-  const before = [
-    ...(past === undefined ? [] : [snapshotStage(past, [...prepare, snapshotOften(past), writeEntries(past)])]),
+  const earlierStages = [
+    ...(past === undefined
+      ? []
+      : [snapshotStage(past, [...prepare, restartWithFrequentSnapshots(past), writeEntries(past)])]),
     ...(downgrade === 'begun' ? [downgradeStage([...prepare, enableDowngrade, awaitStorageVersion])] : []),
   ]
   const steps = [
@@ -46,5 +43,5 @@ export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?
     // A member may have been replaced meanwhile.
     backupTimers,
   ]
-  return definePlaybook({ name: 'upgrade', stages: [...before, stage('all members run the release', steps)] })
+  return definePlaybook({ name: 'upgrade', stages: [...earlierStages, stage('all members run the release', steps)] })
 }

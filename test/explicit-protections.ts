@@ -1,4 +1,4 @@
-import { flags, hasFlag } from '#etcd/settings/flags.ts'
+import { flags, hasFlag } from '#etcd/releases/flags.ts'
 import type { Settings } from '#etcd/settings/settings.ts'
 
 /** Settings whose names differ between 3.5 and 3.6, so that an upgrade must translate them. */

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { sourceHash } from '../../test/gate/where-run.ts'
 import { startGoClient, type GoEvent } from '../../test/go-client/client.ts'
-import { installPackages, members, settingsFor } from '../../test/integration/clients/programs.ts'
-import { clientsOf } from '../../test/integration/support/cluster.ts'
+import { installPackages, members, readSettingsFor } from '../../test/integration/clients/programs.ts'
+import { loadClients } from '../../test/integration/support/cluster.ts'
 import { newCluster } from '../../test/integration/support/new-cluster.ts'
 import type { Site } from '../../test/integration/support/site.ts'
 import { hostOutput, labHost, labReset } from '../../test/lab/lab.ts'
@@ -56,7 +56,7 @@ async function clusterWithProxy(): Promise<Site> {
   const reloadWith = ['systemctl', 'try-reload-or-restart', 'haproxy']
   const haproxy = { cn: 'haproxy', deliver: { to: [address], directory, reloadWith } }
   const site = await newCluster(members, { tls: { sans: [address], clients: { haproxy } } })
-  const settings = await settingsFor(site, 'haproxy', '--listen', address)
+  const settings = await readSettingsFor(site, 'haproxy', '--listen', address)
   await hostOutput('node4', 'cat >/etc/haproxy/haproxy.cfg; systemctl restart haproxy', settings)
   return site
 }
@@ -64,7 +64,7 @@ async function clusterWithProxy(): Promise<Site> {
 /** New clients have streams on all members, which the previous work has moved away from some. */
 async function sampleOf(site: Site, { name, prepare, run }: PlannedWork): Promise<Sample> {
   await prepare?.()
-  const { endpoints, tls } = await clientsOf(site)
+  const { endpoints, tls } = await loadClients(site)
   const files = (['ca', 'cert', 'key'] as const).map((flag) => [flag, join(site.folder, `go.${flag}`)] as const)
   for (const [flag, file] of files) writeFileSync(file, tls?.[flag] ?? '', { mode: 0o600 })
   const start = (prefix: string, urls: string[]) =>

@@ -5,7 +5,7 @@ import { members } from '../../test/integration/clients/programs.ts'
 import { leadership } from '../../test/integration/support/cluster.ts'
 import { makeLarge } from '../../test/integration/support/large-database.ts'
 import { expectDone } from '../../test/integration/support/run-events.ts'
-import { tarballOf, type Site } from '../../test/integration/support/site.ts'
+import { fetchTarball, type Site } from '../../test/integration/support/site.ts'
 import { hostOutput } from '../../test/lab/lab.ts'
 import { measure } from '../measure.ts'
 import type { Peer } from '../options.ts'
@@ -25,22 +25,28 @@ export const deletedMiB = 120
 export function plannedWorks(site: Site, peers: readonly Peer[], bench: Bench): PlannedWork[] {
   const run = (command: string, ...args: string[]) =>
     expectDone(site.run([command, '--yes', ...args], { timeoutMs: 300_000 }))
-  const own = (command: string, ...args: string[]) => ({ name: `\`${command}\``, run: () => run(command, ...args) })
+  const commandWork = (command: string, ...args: string[]) => ({
+    name: `\`${command}\``,
+    run: () => run(command, ...args),
+  })
   const leader = async (): Promise<string> => (await leadership('node1')).leader
   const { version } = bench.release
   return [
     ...peers
       .filter((peer) => ['shell', 'ansible', 'pyinfra'].includes(peer))
       .map((peer) => ({ name: `restart by ${peer}`, run: () => restartBy(peer, bench) })),
-    own('restart'),
-    own('rotate-certs'),
-    own('exec --rolling', '--', 'true'),
+    commandWork('restart'),
+    commandWork('rotate-certs'),
+    commandWork('exec --rolling', '--', 'true'),
     {
-      ...own('space --reclaim'),
+      ...commandWork('space --reclaim'),
       prepare: () => makeLarge(site, deletedMiB).then(() => hostOutput('node1', "etcdctl del '' --from-key")),
     },
     { name: '`member replace` of the leader', run: async () => run('member replace', await leader()) },
-    { ...own('upgrade'), prepare: async () => site.edit({ version, binaries: { file: await tarballOf(version) } }) },
+    {
+      ...commandWork('upgrade'),
+      prepare: async () => site.edit({ version, binaries: { file: await fetchTarball(version) } }),
+    },
     {
       name: '`member remove` of a follower',
       run: async () => run('member remove', (await leader()) === 'node3' ? 'node2' : 'node3'),
@@ -54,11 +60,11 @@ async function restartBy(peer: Peer, bench: Bench): Promise<void> {
   const check = '#!/bin/sh\nexec /usr/local/bin/etcdctl endpoint health\n'
   await Promise.all(members.map((host) => hostOutput(host, install, check)))
   const folder = await mkdtemp(join(bench.folder, `${peer}-`))
-  const ways = await openWays(members, { rttMs: 0 }, folder)
+  const hostAccess = await openWays(members, { rttMs: 0 }, folder)
   try {
-    const command = commandFor(peer, 'restart', { ...bench, ways, folder })
+    const command = commandFor(peer, 'restart', { ...bench, ways: hostAccess, folder })
     if (command !== undefined) await measure(command, folder)
   } finally {
-    await ways.close()
+    await hostAccess.close()
   }
 }

@@ -11,7 +11,8 @@ import type { Site } from '../site.ts'
 /** Tries to write through each host ten times a second. Returns the seconds until the first success, or undefined after `signal`. */
 export async function firstWrite(site: Site, signal: AbortSignal): Promise<number | undefined> {
   const begunMs = performance.now()
-  let [seconds, tls]: [number | undefined, Tls | undefined] = [undefined, undefined]
+  let seconds: number | undefined = undefined
+  let tls: Tls | undefined = undefined
   const pending = new Set<string>()
   const write = async (address: string, certificates: Tls): Promise<void> => {
     const api = etcdApi(`https://${address}:2379`, certificates)

@@ -79,7 +79,7 @@ function targetsOn(link: LinkName): Partial<Record<RowName, Target>> {
 
 /** Returns undefined if the row has no target, or if `all` lacks the row to compare with. */
 export function targetOf(row: LargeRow, all: readonly LargeRow[] = []): { text: string; isMet: boolean } | undefined {
-  const { name, link, megabytes, own, byHand } = row
+  const { name, link, megabytes, own: etcdDeploy, byHand } = row
   const target = targetsOn(link)[name]
   if (target === undefined) return undefined
   const { factor, plusSeconds = 0, against } = target
@@ -88,7 +88,7 @@ export function targetOf(row: LargeRow, all: readonly LargeRow[] = []): { text: 
   return (
     base && {
       text: `${factor} ×${against === undefined ? '' : ` ${against}`}${plusSeconds === 0 ? '' : ` + ${plusSeconds} s`}`,
-      isMet: own.seconds.median <= factor * base.seconds.median + plusSeconds,
+      isMet: etcdDeploy.seconds.median <= factor * base.seconds.median + plusSeconds,
     }
   )
 }

@@ -48,7 +48,7 @@ export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit
   const { megabytes, link, works, rounds } = about
   const snapshot = await snapshotOfSize(megabytes, bench.release, works.find(isShape))
   const names = nodes.slice(0, 3)
-  const ways = await openWays(names, links[link], bench.folder)
+  const hostAccess = await openWays(names, links[link], bench.folder)
   // `inspect` needs no hosts.
   const needsHosts = works.some((work) => work !== 'inspect')
   const needsRestore = needsHosts && !works.some(isShape)
@@ -61,7 +61,11 @@ export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit
     for (let round = 1; round <= rounds; round++)
       for (const tool of round % 2 === 1 ? tools : tools.toReversed()) {
         if (needsHosts) await labReset(names)
-        const site = await makeSite({ ...bench, ways, folder: await mkdtemp(join(bench.folder, `${tool}-`)) })
+        const site = await makeSite({
+          ...bench,
+          ways: hostAccess,
+          folder: await mkdtemp(join(bench.folder, `${tool}-`)),
+        })
         for (const work of wanted)
           for (const sample of await samplesOf({ tool, work, site, snapshot, link })) {
             if (works.includes(work)) samples.push(sample)
@@ -70,7 +74,7 @@ export async function measureLarge(about: LargeCase, bench: Bench): Promise<Omit
         await rm(site.folder, { recursive: true })
       }
   } finally {
-    await ways.close()
+    await hostAccess.close()
   }
   return rowNames.flatMap((name) => {
     const same = samples.filter((sample) => sample.name === name)
@@ -107,25 +111,26 @@ async function samplesOf(turn: Turn): Promise<Sample[]> {
   const passedFirst = writing?.then(passedMiB)
   try {
     const { cost } = await measure(commandOf(turn), site.folder, 3_600_000).finally(() => ended.abort())
-    const [seconds, early] = [await writing, await passedFirst]
+    const seconds = await writing
+    const early = await passedFirst
     const rest = passedMiB()
-    const whole = { tool, ...cost, passedMiB: rest === undefined ? rest : rest + (early ?? 0), load: loadavg()[0] ?? 0 }
-    if (work === 'save' || work === 'inspect') return [{ ...whole, name: work }]
+    const total = { tool, ...cost, passedMiB: rest === undefined ? rest : rest + (early ?? 0), load: loadavg()[0] ?? 0 }
+    if (work === 'save' || work === 'inspect') return [{ ...total, name: work }]
     if (seconds === undefined) throw new LabError(`after ${work}, the cluster of ${tool} accepts no write`)
-    const first = { ...whole, name: work, seconds, passedMiB: early }
-    return work === 'restore' ? [first, { ...whole, name: 'voters' }] : [first]
+    const first = { ...total, name: work, seconds, passedMiB: early }
+    return work === 'restore' ? [first, { ...total, name: 'voters' }] : [first]
   } finally {
     for (const name of dead) await unpauseHost(name)
   }
 }
 
 function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
-  const { folder, ways, release } = site
+  const { folder, ways: hostAccess, release } = site
   const file = work === 'save' ? join(folder, 'saved.db') : snapshot
   if (tool === 'byHand')
     return {
-      args: [byHand, kindOf(work), folder, file, ...ways.hosts.map(({ name, address }) => `${name}=${address}`)],
-      env: { SSH_CONFIG: ways.sshConfig, RELEASE: release.folder, COMPRESSION: link === 'local' ? 'no' : 'yes' },
+      args: [byHand, kindOf(work), folder, file, ...hostAccess.hosts.map(({ name, address }) => `${name}=${address}`)],
+      env: { SSH_CONFIG: hostAccess.sshConfig, RELEASE: release.folder, COMPRESSION: link === 'local' ? 'no' : 'yes' },
     }
   const inventory = ['-i', join(folder, inventoryName)]
   const words = {

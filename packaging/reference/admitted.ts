@@ -1,5 +1,5 @@
 import type { MemberState } from '#observe/member-state.ts'
-import { admit, type Request } from '#preflight/admit.ts'
+import { admit, type CommandRequest } from '#preflight/admit.ts'
 
 /** The table in how-it-works.md: which commands run during which operation. Its cells are not padded. */
 export function admittedTable(): string {
@@ -12,7 +12,7 @@ export function admittedTable(): string {
 export const admittedTablePattern = /^\| command +\| also runs during +\|(\n\|.*)+/m
 
 /** node3 is lost, and node4 is the learner of the unfinished operation. */
-const requests: Request[] = [
+const requests: CommandRequest[] = [
   { command: 'member replace', node: 'node3' },
   { command: 'member remove', node: 'node3' },
   { command: 'start' },
@@ -38,7 +38,7 @@ const operations = [
   'member replace',
 ]
 
-function during(request: Request): string {
+function during(request: CommandRequest): string {
   const does = (name: string) => admit(request, recordOf(name), stateOf).does
   const admitted = operations.filter((name) => !['refuse', 'resume'].includes(does(name)))
   if (does('snapshot restore') !== 'refuse') throw new Error(`${request.command} runs during a restore`)

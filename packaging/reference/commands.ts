@@ -1,8 +1,8 @@
 import { Command, type CommandUnknownOpts } from '@commander-js/extra-typings'
 
 import { commandGroups } from '#cli/overview.ts'
-import { callable } from '#cli/unknown-command.ts'
-import { wholeName, withHostOptions } from '#session/command-options.ts'
+import { leafCommands } from '#cli/unknown-command.ts'
+import { fullCommandName, withHostOptions } from '#session/command-options.ts'
 
 /** What the reference and the man pages say, read from the definition of the command line. */
 export interface Reference {
@@ -45,7 +45,7 @@ export function referenceOf(root: CommandUnknownOpts): Reference {
       topics: commands.map(({ command, summary }) => ({
         name: command.name(),
         summary,
-        commands: (command.commands.length === 0 ? [command] : callable(command)).map((each) =>
+        commands: (command.commands.length === 0 ? [command] : leafCommands(command)).map((each) =>
           described(each, commonOptions),
         ),
       })),
@@ -64,7 +64,7 @@ function described(command: CommandUnknownOpts, commonOptions: readonly Item[]):
     return { term: argument.required ? `<${name}>` : `[${name}]`, text: help.argumentDescription(argument) }
   })
   return {
-    name: wholeName(command).replace(/^\S+ /, ''),
+    name: fullCommandName(command).replace(/^\S+ /, ''),
     usage: help.commandUsage(command),
     description: command.description(),
     own: [...values, ...options.filter((option) => !isCommon(option))],
@@ -75,9 +75,7 @@ function described(command: CommandUnknownOpts, commonOptions: readonly Item[]):
 
 function optionsOf(command: CommandUnknownOpts): Item[] {
   const help = command.createHelp()
-  return command.options
-    .filter(({ hidden }) => !hidden)
-    .map((option) => ({ term: option.flags, text: help.optionDescription(option) }))
+  return command.options.map((option) => ({ term: option.flags, text: help.optionDescription(option) }))
 }
 
 /** commander has the examples only as text that it prints after the help. */

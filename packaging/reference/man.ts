@@ -68,8 +68,8 @@ function topicLines({ name, commands }: Topic): string[] {
   ]
 }
 
-function commandLines({ description, own, common, examples }: Described): string[] {
-  return [roff(description), ...list([...own, ...common]), '.SS Examples', ...verbatim(examples)]
+function commandLines({ description, own: specific, common, examples }: Described): string[] {
+  return [roff(description), ...list([...specific, ...common]), '.SS Examples', ...verbatim(examples)]
 }
 
 function list(items: readonly Item[]): string[] {

@@ -33,13 +33,13 @@ export function markdownOf({ commonOptions, groups }: Reference): string {
   return `${blocks.join('\n\n')}\n`
 }
 
-function section({ name, usage, description, own, common, examples }: Described): string[] {
+function section({ name, usage, description, own: specific, common, examples }: Described): string[] {
   const flags = common.map(({ term }) => `\`${/--[\w-]+/.exec(term)?.[0]}\``)
   return [
     `### ${name}`,
     `${prose(description.charAt(0).toUpperCase() + description.slice(1))}${/[.?]$/.test(description) ? '' : '.'}`,
     `    ${usage}`,
-    ...(own.length === 0 ? [] : [itemTable('argument or option', own)]),
+    ...(specific.length === 0 ? [] : [itemTable('argument or option', specific)]),
     ...(flags.length === 0 ? [] : [`[Common options](#common-options): ${flags.join(', ')}`]),
     'Examples:',
     examples.map((line) => `    ${line}`).join('\n'),

@@ -14,31 +14,38 @@ import {
 import { basename, dirname, join } from 'node:path'
 
 import { DeployError } from './errors.ts'
+import { ignoreFolder } from './git/ignore.ts'
+import { prepareSecretFile } from './secret-files.ts'
 import { Secret } from './secret.ts'
 
-// The controller changes the files that outlast a run only with these functions. When one returns, its change survives
-// a power cut.
+// On the machine where it runs, etcd-deploy changes the files that outlast a run only with these functions. When one
+// returns, its change survives a power cut.
 
-type Content = string | Uint8Array | Secret | Secret<Uint8Array>
+/** Without `publicMode`, a file is a secret: only its owner can read it, and Git ignores it. */
+export type FileToWrite =
+  | { path: string; content: string | Uint8Array | Secret | Secret<Uint8Array>; publicMode?: never }
+  | { path: string; content: string | Uint8Array; publicMode: number }
 
-export interface FileToWrite {
-  path: string
-  content: Content
-  mode: number
-}
-
-/** Writes all files under temporary names first, so that a certificate and its key match even if a write fails. */
-export function writeFiles(files: readonly FileToWrite[]): void {
+/**
+ * Writes all files under temporary names and only then renames them, so that a failed write cannot leave a certificate
+ * without its key. `privateFolder` is a directory around the files that holds only files of etcd-deploy, such as
+ * `pki/`. Git then ignores that whole directory instead of each secret.
+ */
+export function writeFiles(files: readonly FileToWrite[], privateFolder?: string): void {
   const suffix = `.new-${randomBytes(6).toString('hex')}`
   const temporary = ({ path }: FileToWrite): string => join(dirname(path), `.${basename(path)}${suffix}`)
   const folders = new Set(files.map(({ path }) => dirname(path)))
   try {
     for (const folder of folders) makeDirectory(folder, 0o700)
-    for (const file of files) writeNew(temporary(file), file)
+    for (const { path, publicMode } of files) if (publicMode === undefined) prepareSecretFile(path, privateFolder)
+    for (const file of files) writeNew({ ...file, path: temporary(file) }, privateFolder)
     for (const file of files) renameSync(temporary(file), file.path)
     for (const folder of folders) syncPath(folder)
+    // The private folder may have got a new `.gitignore`.
+    if (privateFolder !== undefined && !folders.has(privateFolder)) syncPath(privateFolder)
   } catch (cause) {
     for (const file of files) if (existsSync(temporary(file))) rmSync(temporary(file), { force: true })
+    if (cause instanceof DeployError) throw cause
     throw new DeployError({
       message: `cannot write ${files.map(({ path }) => path).join(', ')}`,
       answered: cause instanceof Error ? cause.message : String(cause),
@@ -49,17 +56,20 @@ export function writeFiles(files: readonly FileToWrite[]): void {
 
 /** Throws if the file exists. */
 export function createFile(file: FileToWrite): void {
-  writeNew(file.path, file)
+  writeNew(file)
   syncPath(dirname(file.path))
 }
 
-/** Keeps the keys and data in this directory out of any Git repository around it. */
-export function hideFromGit(folder: string): void {
-  const path = join(folder, '.gitignore')
-  if (!statSync(path, { throwIfNoEntry: false })?.size) writeFiles([{ path, content: '*\n', mode: 0o600 }])
+/**
+ * Creates a directory that holds only files of etcd-deploy, and makes any Git repository around it ignore the
+ * directory.
+ */
+export function makePrivateFolder(folder: string): void {
+  makeDirectory(folder, 0o700)
+  if (ignoreFolder(folder)) syncPath(folder)
 }
 
-/** The path may be /dev/null, which cannot be synced. */
+/** Appends to a file and syncs it. The path may be /dev/null: `syncPath` ignores that it cannot be synced. */
 export function appendToFile(path: string, bytes: Uint8Array, mode: number): void {
   appendFileSync(path, bytes, { mode })
   for (const each of [path, dirname(path)]) syncPath(each)
@@ -95,7 +105,7 @@ export function makeDirectory(path: string, mode: number): void {
   syncPath(parent)
 }
 
-/** Saves the content of a file, or the names in a directory, if it exists. */
+/** Flushes the content of a file, or the names in a directory, to the disk. Does nothing if the path does not exist. */
 export function syncPath(path: string): void {
   try {
     const descriptor = openSync(path, 'r')
@@ -111,6 +121,7 @@ export function syncPath(path: string): void {
   }
 }
 
-function writeNew(path: string, { content, mode }: FileToWrite): void {
+function writeNew({ path, content, publicMode }: FileToWrite, privateFolder?: string): void {
+  const mode = publicMode ?? prepareSecretFile(path, privateFolder)
   writeFileSync(path, content instanceof Secret ? content.reveal() : content, { flag: 'wx', mode, flush: true })
 }

@@ -9,14 +9,16 @@ export type Duration = `${number}${Unit}` | `${number}${Unit}${number}${Unit}`
 export function durationMs(text: string): number | undefined {
   const trimmed = text.trim()
   if (trimmed === '0') return 0
-  let [ns, length] = [0, 0]
+  let ns = 0
+  let matchedLength = 0
   for (const [part, amount, word = ''] of trimmed.matchAll(/(\d+(?:\.\d*)?|\.\d+)\s*(\p{L}+)\s*/guy)) {
     // systemd reads `M` as months, and other programs as minutes.
     const unitNs = word === 'M' ? undefined : units.find(([names]) => names.test(word))?.[1]
     ns += Math.round(Number(amount) * (unitNs ?? NaN))
-    length += part.length
+    matchedLength += part.length
   }
-  return length > 0 && length === trimmed.length && ns <= longestNs ? ns / 1e6 : undefined
+  // An unknown unit has made `ns` NaN, which fails the last comparison.
+  return matchedLength > 0 && matchedLength === trimmed.length && ns <= longestNs ? ns / 1e6 : undefined
 }
 
 /** Returns undefined if the text is no duration, or has a fraction of a second. */
@@ -48,5 +50,5 @@ const units: readonly [names: RegExp, ns: number][] = [
   [/^(y|years?)$/i, 365.25 * dayNs],
 ]
 
-/** Go counts nanoseconds in an int64. */
+/** Go counts nanoseconds in an int64. This is the largest JavaScript number that fits. */
 const longestNs = 2 ** 63 - 1024

@@ -1,9 +1,14 @@
 import type { Suggesting } from './suggest.ts'
 
-/** The exit codes of all commands. Scripts and CI rely on them. */
+/**
+ * The exit codes of all commands. Scripts and CI rely on them. Their names also serve as the `code` of errors that have
+ * no specific one. `differs` means that the command has worked, but has found something that needs a person, such as
+ * drift or a certificate that expires soon.
+ */
 export const exitCode = { done: 0, failed: 1, usage: 2, refused: 3, differs: 4, interrupted: 130 } as const
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode]
 
+/** Everything that an error tells the user: what went wrong, where, and what to do next. */
 export interface ErrorFacts {
   /**
    * Names the condition for scripts, in kebab-case, such as `quorum-at-risk`. It never changes, and has an entry in
@@ -16,7 +21,7 @@ export interface ErrorFacts {
   host?: string | undefined
   /** The action that failed. */
   tried?: string | undefined
-  /** Its output, such as stderr or the last lines of the journal. */
+  /** The output of that action, such as stderr or the last lines of the journal. */
   answered?: string | undefined
   /** The steps that fix the problem, one line each. */
   next?: string | string[] | undefined
@@ -24,7 +29,7 @@ export interface ErrorFacts {
   cause?: unknown
 }
 
-/** What has happened, for a function that adds the other facts. */
+/** The code and message of an error, for a function that adds the other facts. */
 export type Headline = Pick<ErrorFacts, 'code' | 'message'>
 
 /** An error in the output of `--json`. */
@@ -39,7 +44,10 @@ export interface ErrorJson extends Omit<ErrorFacts, 'cause' | 'next'>, Suggestin
   stack?: string
 }
 
-/** An expected error. Its facts are fields, so that no code parses messages and one file composes the text. */
+/**
+ * An error that the user can act on, unlike a bug. Its facts are fields, so that no code needs to parse messages, and
+ * all errors are printed in the same form.
+ */
 export class DeployError extends Error {
   readonly code: string
   readonly host: string | undefined
@@ -53,10 +61,11 @@ export class DeployError extends Error {
     this.name = 'DeployError'
     this.host = facts.host
     this.tried = facts.tried
-    this.answered = withoutOwnNoise(facts.answered)
+    this.answered = withoutEtcdctlApiWarning(facts.answered)
     this.next = facts.next === undefined ? [] : [facts.next].flat()
     this.exitCode = facts.exitCode ?? exitCode.failed
-    // Derive a general code from the exit code, because `facts` may be copied from an error with another exit code.
+    // If `facts.code` is only the name of an exit code, derive it anew: it may be copied from an error with another
+    // one.
     this.code = specificCode(facts) ?? generalCode(this.exitCode)
   }
 }
@@ -124,7 +133,7 @@ export function specificCode({ code }: Pick<ErrorFacts, 'code'>): string | undef
  * The scripts on the hosts set ETCDCTL_API, which etcdctl 3.3 needs. Since 3.6, etcdctl warns about it at each call,
  * and the warning would look like the cause of any failure.
  */
-function withoutOwnNoise(answered: string | undefined): string | undefined {
+function withoutEtcdctlApiWarning(answered: string | undefined): string | undefined {
   const warning = /^\{"level":"warn",.*"environment-variable":"ETCDCTL_API=3"\}$/
   const lines = answered?.split('\n') ?? []
   if (!lines.some((line) => warning.test(line))) return answered

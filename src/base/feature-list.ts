@@ -1,6 +1,6 @@
 let list: readonly object[] | undefined
 
-/** No code below `features/` may import the features, so the program hands their list down when it starts. */
+/** Registers the features when the program starts, because the lower layers may not import from `features/`. */
 export function useFeatures(all: readonly object[]): void {
   if (list !== undefined && list !== all) throw new Error('the list of features cannot be replaced')
   list = Object.freeze(all)

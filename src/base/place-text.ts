@@ -1,4 +1,4 @@
 /** `address:port`, with brackets for IPv6. */
-export function placeText({ address, port }: { address: string; port: number }): string {
+export function socketAddressText({ address, port }: { address: string; port: number }): string {
   return `${address.includes(':') ? `[${address}]` : address}:${port}`
 }

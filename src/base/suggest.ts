@@ -15,28 +15,34 @@ export interface Suggesting {
 type Value = string | number | Suggestion | false
 
 /**
- * Returns a command to paste, quoted and with the user's inventory: suggest`member add ${name}`. Call it only inside a
+ * Formats a command of etcd-deploy that a message advises the user to run. It is quoted for the shell, and has the `-i`
+ * of this run: suggest`member add ${name}` gives `etcd-deploy member add node4 -i prod.ts`. Call it only inside a
  * function, as the inventory is not known while modules load.
  */
 export function suggest(texts: TemplateStringsArray, ...values: Value[]): string {
   const args = words(texts, ...values)
-  const inventory = ofOneCluster.getStore() ?? namedInventory
+  const inventory = inventoryOfCluster.getStore() ?? namedInventory
   return lineOf(inventory === undefined ? args : args.toSpliced(endOfOptions(args), 0, '-i', inventory))
 }
 
-/** The same for a command that takes no inventory, or is meant for another one. */
+/** Like `suggest`, without adding `-i`: for a command that takes no inventory, or is meant for another one. */
 export function suggestAsIs(texts: TemplateStringsArray, ...values: Value[]): string {
   return lineOf(words(texts, ...values))
 }
 
-/** Returns a command that the user has typed. A secret that stands in the place of its source is left out. */
+/**
+ * Formats a command that the user has typed, without leaking a secret. Options such as `--password` expect the source
+ * of a secret, as in `env:NAME`. Any other value may be the secret itself, so it is replaced by SOURCE.
+ */
 export function typedCommand(args: Suggestion): string {
+  // `--new` takes the source of a new passphrase.
   const takesSource = /^--(?:[\w-]*pass(?:word|phrase)|new|state|(?:ssh-)?sudo)(?:=|$)/
   const isSource = /^(-|(prompt|yes|no)$|env:|file:)/
   return lineOf(
-    args.map((word, at) => {
+    args.map((word, index) => {
       const flag = takesSource.exec(word)?.[0] ?? ''
-      const previous = args[at - 1] ?? ''
+      const previous = args[index - 1] ?? ''
+      // The value follows `=`, or is the next word. In `exec`, that word is no value: `--sudo` is a switch there.
       const isValue = flag.endsWith('=') || (takesSource.exec(previous)?.[0] === previous && args[0] !== 'exec')
       return isValue && !isSource.test(word.slice(flag.length)) ? `${flag}SOURCE` : word
     }),
@@ -45,15 +51,20 @@ export function typedCommand(args: Suggestion): string {
 
 /** Sets the command line of this run, for `typedWithInventory`. */
 export function setTypedCommand(args: Suggestion): void {
-  typed = args
+  typedArgs = args
 }
 
-/** Returns the command of this run with a placeholder for its inventory. */
+/** Returns the command of this run with `-i FILE` added, as advice for when no inventory was found. */
 export function typedWithInventory(): string {
-  return typed === undefined ? '-i FILE' : typedCommand(typed.toSpliced(endOfOptions(typed), 0, '-i', 'FILE'))
+  return typedArgs === undefined
+    ? '-i FILE'
+    : typedCommand(typedArgs.toSpliced(endOfOptions(typedArgs), 0, '-i', 'FILE'))
 }
 
-/** Returns arguments that become part of a suggestion later. */
+/**
+ * Splits a template into arguments at the spaces of its literal text, but never inside a value. The result becomes part
+ * of a suggestion later.
+ */
 export function words(texts: TemplateStringsArray, ...values: Value[]): string[] {
   const args: string[] = []
   let isInWord = false
@@ -72,65 +83,72 @@ export function words(texts: TemplateStringsArray, ...values: Value[]): string[]
   return args
 }
 
-/** After `--`, an option would belong to the command that `exec` runs. */
+/**
+ * The index at which to add an option: before any `--`, after which it would belong to the command that `exec` runs.
+ */
 export function endOfOptions(args: Suggestion): number {
   return args.includes('--') ? args.indexOf('--') : args.length
 }
 
-/** Parses a command that a record has stored. Drops the inventory, whose path is from another run or controller. */
+/**
+ * Parses a command that an earlier run has saved as text, such as the one that resumes an unfinished operation. Drops
+ * `-i FILE`, because that path may only be right in another directory or on another machine.
+ */
 export function storedSuggestion(line: string): Suggestion {
   const [, ...args] = (line.match(/(?:'[^']*'|\\.|[^ '\\])+/gs) ?? []).map((word) =>
     word.replaceAll(/'([^']*)'|\\(.)/gs, '$1$2'),
   )
-  const at = args.slice(0, endOfOptions(args)).indexOf('-i')
-  return at === -1 ? args : args.toSpliced(at, 2)
+  const index = args.slice(0, endOfOptions(args)).indexOf('-i')
+  return index === -1 ? args : args.toSpliced(index, 2)
 }
 
-/** Sets the inventory for all later suggestions. Without one, they find the same file as this run. */
+/** Sets the `-i` of all later suggestions. With undefined they get no `-i`, and find the same file as this run did. */
 export function suggestFor(inventory: string | undefined): void {
   namedInventory = inventory
 }
 
 /** Returns to the state of a new process, for tests that share one. */
 export function resetSuggestions(): void {
-  namedInventory = typed = undefined
-  built.clear()
+  namedInventory = typedArgs = undefined
+  builtSuggestions.clear()
 }
 
 /** Sets the inventory only for `work`, in a run that reads several clusters at once. */
 export function suggestingFor<T>(inventory: string, work: () => T): T {
-  return ofOneCluster.run(inventory, work)
+  return inventoryOfCluster.run(inventory, work)
 }
 
 /**
- * Returns the suggestions that were put into a text, in their order. Advice travels as strings, because the public
- * types and the JSON have them. Only commands that this process has built are found, never one that a host has written.
+ * Finds the suggested commands in a message, each with its offset (`at`). Messages are plain strings, so this searches
+ * for the commands that this process has formatted. It never finds one that only a host has printed.
  */
 export function suggestionsIn(text: string): { at: number; line: string; args: Suggestion }[] {
-  const longestFirst = [...built].toSorted(([one], [other]) => other.length - one.length)
-  const found = []
-  for (let at = text.indexOf(program); at !== -1; at = text.indexOf(program, at + 1)) {
-    const [line, args] = longestFirst.find(([each]) => standsAt(text, each, at)) ?? []
+  const longestFirst = [...builtSuggestions].toSorted(([one], [other]) => other.length - one.length)
+  const suggestions = []
+  for (let index = text.indexOf(program); index !== -1; index = text.indexOf(program, index + 1)) {
+    const [line, args] = longestFirst.find(([each]) => standsAt(text, each, index)) ?? []
     if (line === undefined || args === undefined) continue
-    found.push({ at, line, args })
-    at += line.length
+    suggestions.push({ at: index, line, args })
+    index += line.length
   }
-  return found
+  return suggestions
 }
 
 const program = 'etcd-deploy'
-const ofOneCluster = new AsyncLocalStorage<string>()
+const inventoryOfCluster = new AsyncLocalStorage<string>()
 let namedInventory: string | undefined
-let typed: Suggestion | undefined
-const built = new Map<string, Suggestion>()
+let typedArgs: Suggestion | undefined
+/** Every command that this process has formatted, with its arguments, for `suggestionsIn`. */
+const builtSuggestions = new Map<string, Suggestion>()
 
 function lineOf(args: Suggestion): string {
   // A placeholder such as `OLD=NEW,…` needs no quotes.
   const line = [program, ...args.map((word) => (/^[A-Z=,]*…$/.test(word) ? word : quoteIfNeeded(word)))].join(' ')
-  built.set(line, args)
+  builtSuggestions.set(line, args)
   return line
 }
 
-function standsAt(text: string, line: string, at: number): boolean {
-  return text.startsWith(line, at) && !/^(\w| ?-)/.test(text.slice(at + line.length))
+/** Whether the text has this command at `index`, and it is not only the beginning of a longer word or command. */
+function standsAt(text: string, line: string, index: number): boolean {
+  return text.startsWith(line, index) && !/^(\w| ?-)/.test(text.slice(index + line.length))
 }

@@ -1,66 +1,55 @@
+import { isUtf8 } from 'node:buffer'
+
+import { getBOMEncoding, legacyHookDecode } from '@exodus/bytes/encoding-lite.js'
+
 import { DeployError, exitCode } from './errors.ts'
 import { readUserFile, type FileLimit } from './user-file.ts'
 
-type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be'
-
-/** Reads a text file that a user brings: in UTF-8 or UTF-16, as editors, Windows and PowerShell save it. */
+/** Reads a text file that a user brings. See `decodeText`. */
 export async function readText(file: string, limit: FileLimit = { what: 'a text file', maxMiB: 64 }): Promise<string> {
   return decodeText(await readUserFile(file, limit), file)
 }
 
 /**
- * Decodes UTF-8 or UTF-16, and refuses other encodings. Reading them as UTF-8 would damage a name such as "Müller", for
- * example in a CA that lasts ten years.
+ * Decodes UTF-8, or the UTF-16 that a byte-order mark announces. Refuses anything else, because it would damage a
+ * password, or a name such as "Müller" in a CA that lasts ten years.
  */
 export function decodeText(bytes: Uint8Array, file: string): string {
-  const { encoding } = encodingOf(bytes)
-  try {
-    // The decoder also removes the byte-order mark
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes)
-  } catch (cause) {
-    throw new DeployError({
-      message: `${file}:${firstWrongLine(bytes, encoding)} is not valid ${encoding.toUpperCase()}`,
-      next: [
-        'Save the file as UTF-8: editors offer this under "Save As" or "Save with Encoding".',
-        'Or convert a file from Windows: iconv -f CP1252 -t UTF-8 OLD_FILE > NEW_FILE',
-      ],
-      exitCode: exitCode.usage,
-      cause,
-    })
-  }
+  const text = decodeLoosely(bytes)
+  // Valid UTF-8 may contain U+FFFD itself. Zero bytes are valid too, but come from UTF-16 without a mark.
+  const wrongIndex = text.search(isUtf8(bytes) ? /\0/ : /[\0\uFFFD]/)
+  if (wrongIndex === -1) return text
+  throw undecodable(`${file}:${text.slice(0, wrongIndex).split(/\r\n?|\n/).length}`)
 }
 
-/** Encodes text for a file as the file is encoded `before`: all of its text, or text that is appended. */
-export function encodeLike(before: Uint8Array, text: string, use: 'whole' | 'appended' = 'whole'): Buffer {
-  const { encoding, mark } = encodingOf(before)
-  const marked = mark && use === 'whole' ? `\uFEFF${text}` : text
-  if (encoding === 'utf-8') return Buffer.from(marked)
-  const bytes = Buffer.from(marked, 'utf16le')
-  return encoding === 'utf-16be' ? bytes.swap16() : bytes
+/** Like `decodeText`, but invalid bytes become U+FFFD. For files of which only the ASCII matters. */
+export function decodeLoosely(bytes: Uint8Array): string {
+  return legacyHookDecode(bytes)
 }
 
-/**
- * Converts UTF-16 to UTF-8. Other input is returned unchanged, because a certificate or key may also be binary, or PEM
- * that follows text in any encoding.
- */
+/** For a certificate or key, which may also be binary: converts UTF-16 to UTF-8, and leaves all other bytes alone. */
 export function withoutUtf16(bytes: Buffer): Buffer {
-  const { encoding } = encodingOf(bytes)
-  return encoding === 'utf-8' ? bytes : Buffer.from(new TextDecoder(encoding).decode(bytes))
+  return hasUtf16Mark(bytes) ? Buffer.from(decodeLoosely(bytes)) : bytes
 }
 
-/**
- * Detects the encoding by the byte-order mark. Without a mark, a zero byte in the first character means UTF-16, because
- * the files that are read here begin with an ASCII character.
- */
-function encodingOf([first, second, third]: Uint8Array): { encoding: Encoding; mark: boolean } {
-  if (first === 0xff && second === 0xfe) return { encoding: 'utf-16le', mark: true }
-  if (first === 0xfe && second === 0xff) return { encoding: 'utf-16be', mark: true }
-  if (first === 0 && second !== 0 && second !== undefined) return { encoding: 'utf-16be', mark: false }
-  if (first !== 0 && second === 0) return { encoding: 'utf-16le', mark: false }
-  return { encoding: 'utf-8', mark: first === 0xef && second === 0xbb && third === 0xbf }
+/** Encodes text that is appended to a file with the content `before`, so that the file does not mix encodings. */
+export function encodeAppended(before: Uint8Array, text: string): Buffer {
+  if (!hasUtf16Mark(before)) return Buffer.from(text)
+  const bytes = Buffer.from(text, 'utf16le')
+  return getBOMEncoding(before) === 'utf-16be' ? bytes.swap16() : bytes
 }
 
-function firstWrongLine(bytes: Uint8Array, encoding: Encoding): number {
-  const text = new TextDecoder(encoding).decode(bytes)
-  return text.slice(0, text.indexOf('\uFFFD')).split(/\r\n?|\n/).length
+export function undecodable(location: string): DeployError {
+  return new DeployError({
+    message: `${location} is not valid UTF-8, nor UTF-16 with a byte-order mark`,
+    next: [
+      'Save the file as UTF-8: editors offer this under "Save As" or "Save with Encoding".',
+      'Or convert a file from Windows: iconv -f CP1252 -t UTF-8 OLD_FILE > NEW_FILE (from UTF-16: -f UTF-16LE)',
+    ],
+    exitCode: exitCode.usage,
+  })
+}
+
+export function hasUtf16Mark(bytes: Uint8Array): boolean {
+  return getBOMEncoding(bytes)?.startsWith('utf-16') === true
 }

@@ -1,4 +1,4 @@
-/** The slowest expected disk of a host, while others use it too. */
+/** The speed of the slowest expected disk of a host, while other programs use it too. */
 const bytesPerMs = 2000
 const longestMs = 24 * 3_600_000
 

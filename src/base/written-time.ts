@@ -1,6 +1,9 @@
 import { durationMs } from './duration.ts'
 
-/** A time as the user has written it. `logs` leaves the clock and the zone to each host, so neither is applied yet. */
+/**
+ * A time as the user has written it. A relative or local time is not converted to an instant yet, because the command
+ * `logs` applies the clock and the zone of each host.
+ */
 export type WrittenTime = { kind: 'ago'; agoMs: number } | { kind: 'instant'; timeMs: number } | ClockTime
 
 export interface ClockTime {
@@ -14,14 +17,18 @@ export interface ClockTime {
   zone?: number | string
 }
 
-/** Parses the time of any option. Returns undefined if the text is invalid. `nowMs` supplies a missing year. */
+/**
+ * Parses a time on the command line, such as `10m ago`, `@1772373720`, `yesterday 14:02` or `Mar 1 14:02 CET`. Returns
+ * undefined if the text is invalid. `nowMs` supplies a missing year.
+ */
 export function parseTime(written: string, nowMs: number): WrittenTime | undefined {
   if (written.trim().length > 100) return undefined
   const text = written.trim().replaceAll(/\s+/g, ' ')
   if (/^now$/i.test(text)) return { kind: 'ago', agoMs: 0 }
   if (/^@\d{1,11}(\.\d+)?$/.test(text)) return { kind: 'instant', timeMs: Math.round(Number(text.slice(1)) * 1000) }
-  // Before `ago`, a capital M means minutes.
+  // `10m ago`, `-10m` and `10m` mean the same. Lower case makes `10M ago` minutes, which `durationMs` would refuse.
   const span = / ago$/i.test(text) ? text.slice(0, -' ago'.length).toLowerCase() : text.replace(/^-/, '')
+  // `durationMs` accepts a bare 0, which is no time.
   const agoMs = span === '0' ? undefined : durationMs(span)
   return agoMs === undefined ? clockTime(text, nowMs) : { kind: 'ago', agoMs }
 }
@@ -35,8 +42,8 @@ export function offsetMs(zone: ClockTime['zone'], timeMs: number): number {
 
 /** Returns the date as `2026-03-01`. */
 export function dateOf({ day, zone }: Pick<ClockTime, 'day' | 'zone'>, nowMs: number): string {
-  const back = { today: 0, yesterday: 86_400_000 }[day]
-  return back === undefined ? day : new Date(nowMs + offsetMs(zone, nowMs) - back).toISOString().slice(0, 10)
+  const backMs = { today: 0, yesterday: 86_400_000 }[day]
+  return backMs === undefined ? day : new Date(nowMs + offsetMs(zone, nowMs) - backMs).toISOString().slice(0, 10)
 }
 
 const weekdays = 'sunday monday tuesday wednesday thursday friday saturday'.split(' ')
@@ -71,17 +78,22 @@ function clockTime(text: string, nowMs: number): ClockTime | undefined {
   const date = new Date(`${iso}Z`)
   // `Date` turns 30 February into a day of March.
   if (Number.isNaN(date.getTime()) || !date.toISOString().startsWith(iso)) return undefined
+  // If the text names a weekday, it must match the date.
   return weekday === -1 || weekday === date.getUTCDay() ? clock : undefined
 }
 
 /** Rewrites the dates of file names, syslog, `date`, openssl and mail to `2026-03-01 14:02`. */
 function withStandardDate(text: string, nowMs: number): string {
-  const named = /^(?:(?<month>[a-z]+) (?<day>\d\d?)|(?<day>\d\d?) (?<month>[a-z]+)),?(?<rest> .*)?$/i.exec(text)?.groups
+  // Two expressions, because Node.js 22 refuses one that has the same name for two groups.
+  const monthFirst = /^(?<month>[a-z]+) (?<day>\d\d?),?(?<rest> .*)?$/i
+  const dayFirst = /^(?<day>\d\d?) (?<month>[a-z]+),?(?<rest> .*)?$/i
+  const named = (monthFirst.exec(text) ?? dayFirst.exec(text))?.groups
   const month = indexIn(months, named?.['month'] ?? '')
   if (named === undefined || month === -1) return withStandardSeparators(text)
   const { day = '', rest = '' } = named
   const now = new Date(nowMs)
   const yearIn = / (\d{4}),?(?= |$)/
+  // Without a year, a month that is still to come means last year.
   const year = yearIn.exec(rest)?.[1] ?? now.getFullYear() - (month > now.getMonth() ? 1 : 0)
   return `${year}-${String(month + 1).padStart(2, '0')}-${day.padStart(2, '0')}${rest.replace(yearIn, '')}`
 }
@@ -94,7 +106,10 @@ function withStandardSeparators(text: string): string {
   return `${date}T${rest.replace(/^(\d\d)-?(\d\d)-?(\d\d)/, '$1:$2:$3').replace(/^(\d\d)-?(\d\d)/, '$1:$2')}`
 }
 
-/** `02:50-03:30` is a period, unless the controller is in that zone. */
+/**
+ * Whether text such as `02:50-03:30` is a period, and not the time 02:50 in the zone -03:30. It is a period if the
+ * second part is later than the first, unless it is the offset of this machine's zone.
+ */
 function isRange(text: string, nowMs: number): boolean {
   const [, from = '', to] = /^(\d\d?:\d\d)-(\d\d:\d\d)$/.exec(text) ?? []
   if (to === undefined || to <= from.padStart(5, '0')) return false

@@ -10,6 +10,7 @@ import type { Sums } from './checksums.ts'
 export const binaryNames = ['etcd', 'etcdctl', 'etcdutl'] as const
 export type BinaryName = (typeof binaryNames)[number]
 
+/** One of etcd's programs on this machine, with its checksums. */
 export interface BinaryFile extends Sums {
   path: string
   size: number
@@ -19,14 +20,21 @@ export interface BinaryFile extends Sums {
 
 export type BinaryFiles = Partial<Record<BinaryName, BinaryFile>>
 
-/** A file's size and time are fast to compare, and suffice in a directory that only its owner can write to. */
+/**
+ * Shows whether a file has changed. Faster than a checksum, and enough in a directory that only its owner can write.
+ */
 export interface Stamp {
   size: number
   mtimeMs: number
 }
 
-/** A set of cached binaries. Only listed files are used, and the entry is written atomically after them. */
-export interface Entry {
+/**
+ * The cache keeps etcd's binaries on this machine. For each `key` (such as `3.6.18-amd64-official`), it has a directory
+ * with the files, and this entry in `KEY.json`. Only listed files are used, and the entry is written atomically after
+ * them.
+ */
+export interface CacheEntry {
+  /** The version of this format. An entry with another version is ignored. */
   v: 3
   /** The source of the binaries. `stamp` is set if it is a file of the user, which may change. */
   tarball?: { sha256: string; stamp?: Stamp }
@@ -40,12 +48,14 @@ export function cacheFolder(cacheDir?: string): string {
   return join(home, 'etcd-deploy', 'binaries')
 }
 
-/** Returns undefined if the cache has no entry, or if one of its files has changed. */
-export async function readEntry(cache: string, key: string): Promise<Entry | undefined> {
-  const entry = await parseEntry(join(cache, `${key}.json`))
+/**
+ * Reads an entry from the directory `cache`. Returns undefined if there is none, or if one of its files has changed.
+ */
+export async function readEntry(cache: string, key: string): Promise<CacheEntry | undefined> {
+  const entry = await readEntryFile(join(cache, `${key}.json`))
   if (entry === undefined) return undefined
-  const whole = await Promise.all(filesOf(entry).map((file) => isUnchanged(file.path, file)))
-  return whole.every(Boolean) ? entry : undefined
+  const unchanged = await Promise.all(filesOf(entry).map((file) => isUnchanged(file.path, file)))
+  return unchanged.every(Boolean) ? entry : undefined
 }
 
 /**
@@ -53,51 +63,56 @@ export async function readEntry(cache: string, key: string): Promise<Entry | und
  * fills its own directory, and the later entry replaces the earlier one. A killed process leaves a directory that no
  * entry lists.
  */
-export async function fillFolder(cache: string, key: string, make: (folder: string) => Promise<Entry>): Promise<Entry> {
-  const folder = temporaryPath(cache, key)
+export async function fillFolder(
+  cache: string,
+  key: string,
+  make: (folder: string) => Promise<CacheEntry>,
+): Promise<CacheEntry> {
+  const folder = uniqueFolderPath(cache, key)
   try {
     await makeCache(cache)
     await mkdir(folder, { mode: 0o700 })
     const entry = await make(folder)
-    // After a power cut, a file may have its size and time, but not its content.
+    // Sync the files before the entry lists them: after a power cut, a file may have its size and time, but not its
+    // content.
     for (const { path } of filesOf(entry)) syncPath(path)
     await writeEntry(cache, key, entry)
-    await sweep(cache)
+    await removeUnusedDirectories(cache)
     return entry
   } catch (error) {
     await rm(folder, { recursive: true, force: true }).catch(() => {})
-    throw unwritable(error, cache)
+    throw explainWriteError(error, cache)
   }
 }
 
-export async function writeEntry(cache: string, key: string, entry: Entry): Promise<void> {
+export async function writeEntry(cache: string, key: string, entry: CacheEntry): Promise<void> {
   try {
     await makeCache(cache)
-    writeFiles([{ path: join(cache, `${key}.json`), content: JSON.stringify(entry), mode: 0o600 }])
+    writeFiles([{ path: join(cache, `${key}.json`), content: JSON.stringify(entry), publicMode: 0o600 }])
   } catch (error) {
-    throw unwritable(error, cache)
+    throw explainWriteError(error, cache)
   }
 }
 
-export async function stampOf(path: string): Promise<Stamp> {
+export async function readStamp(path: string): Promise<Stamp> {
   const { size, mtimeMs } = await stat(path)
   return { size, mtimeMs }
 }
 
-function filesOf(entry: Entry): ({ path: string } & Stamp)[] {
+function filesOf(entry: CacheEntry): ({ path: string } & Stamp)[] {
   return Object.values(entry.files).flatMap((file) => (file.gzip === undefined ? [file] : [file, file.gzip]))
 }
 
 async function isUnchanged(path: string, expected: Stamp): Promise<boolean> {
-  const current = await stampOf(path).catch(() => undefined)
+  const current = await readStamp(path).catch(() => undefined)
   return current !== undefined && current.size === expected.size && current.mtimeMs === expected.mtimeMs
 }
 
-async function parseEntry(path: string): Promise<Entry | undefined> {
+async function readEntryFile(path: string): Promise<CacheEntry | undefined> {
   try {
-    const entry = JSON.parse(await readFile(path, 'utf8')) as Partial<Entry>
+    const entry = JSON.parse(await readFile(path, 'utf8')) as Partial<CacheEntry>
     return entry.v === 3 && entry.files?.etcd !== undefined && entry.files.etcdctl !== undefined
-      ? (entry as Entry)
+      ? (entry as CacheEntry)
       : undefined
   } catch {
     return undefined
@@ -109,29 +124,29 @@ async function makeCache(cache: string): Promise<void> {
   await chmod(cache, 0o700)
 }
 
-function temporaryPath(cache: string, key: string): string {
+function uniqueFolderPath(cache: string, key: string): string {
   return join(cache, `${key}-${randomBytes(6).toString('hex')}`)
 }
 
 const dayMs = 24 * 60 * 60 * 1000
 
 /** Removes unused directories that are at least a day old. Newer ones may still be in use by another process. */
-async function sweep(cache: string): Promise<void> {
+async function removeUnusedDirectories(cache: string): Promise<void> {
   const names = await readdir(cache)
   const entries = await Promise.all(
-    names.filter((name) => name.endsWith('.json')).map((name) => parseEntry(join(cache, name))),
+    names.filter((name) => name.endsWith('.json')).map((name) => readEntryFile(join(cache, name))),
   )
-  const used = entries.flatMap((entry) => Object.values(entry?.files ?? {}).map((file) => file.path))
+  const listedFiles = entries.flatMap((entry) => Object.values(entry?.files ?? {}).map((file) => file.path))
   for (const name of names.filter((each) => !each.endsWith('.json'))) {
     const path = join(cache, name)
     const stats = await stat(path).catch(() => undefined)
     if (stats === undefined || Date.now() - stats.mtimeMs < dayMs) continue
-    if (used.some((file) => file.startsWith(`${path}/`))) continue
+    if (listedFiles.some((file) => file.startsWith(`${path}/`))) continue
     await rm(path, { recursive: true, force: true })
   }
 }
 
-function unwritable(thrown: unknown, cache: string): unknown {
+function explainWriteError(thrown: unknown, cache: string): unknown {
   const error = thrown instanceof DeployError ? thrown.cause : thrown
   const code = (error as NodeJS.ErrnoException | undefined)?.code
   if (code === undefined || !['EACCES', 'EPERM', 'ENOENT', 'EROFS', 'ENOSPC', 'EDQUOT', 'ENOTDIR'].includes(code))

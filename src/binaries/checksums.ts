@@ -5,7 +5,7 @@ import { pipeline } from 'node:stream/promises'
 import { hasBlake2b } from '#base/algorithms.ts'
 
 /** Finds the checksum of a file in the output of `sha256sum`, in text or binary mode. */
-export function sumOf(sums: string, file: string): string | undefined {
+export function checksumInList(sums: string, file: string): string | undefined {
   for (const line of sums.split('\n')) {
     const match = /^([0-9a-f]{64}) [ *](?:\.\/)?(.+?)\r?$/i.exec(line)
     if (match?.[1] !== undefined && match[2] === file) return match[1].toLowerCase()
@@ -34,13 +34,13 @@ export class SumsOfStream {
   }
 }
 
-export async function sumsOf(path: string, signal: AbortSignal): Promise<Sums> {
+export async function readSums(path: string, signal: AbortSignal): Promise<Sums> {
   const sums = new SumsOfStream()
   for await (const chunk of createReadStream(path, { signal })) sums.update(chunk as Uint8Array)
   return sums.digest()
 }
 
-export async function sha256Of(path: string, signal: AbortSignal): Promise<string> {
+export async function readSha256(path: string, signal: AbortSignal): Promise<string> {
   const hash = createHash('sha256')
   await pipeline(createReadStream(path), hash, { signal })
   return hash.digest('hex')

@@ -13,7 +13,7 @@ export interface Dispatchers {
 }
 
 export async function openDispatchers(connectTimeout: number): Promise<Dispatchers> {
-  const { Agent, ProxyAgent, Socks5ProxyAgent } = await import('undici')
+  const { Agent, Pool, ProxyAgent, Socks5ProxyAgent } = await import('undici')
   const trusted = { secureContext: createSecureContext({ ca: trustedCas() }), checkServerIdentity: checkName }
   const opened = new Map<string | undefined, Dispatcher>()
 
@@ -21,7 +21,14 @@ export async function openDispatchers(connectTimeout: number): Promise<Dispatche
     if (proxy === undefined) return new Agent({ connectTimeout, connect: trusted })
     // With `proxyTls`, undici would also speak TLS to a SOCKS proxy.
     if (proxy.protocol === 'socks5:') return new Socks5ProxyAgent(proxy, { connectTimeout, requestTls: trusted })
-    return new ProxyAgent({ uri: proxy.href, connectTimeout, requestTls: trusted, proxyTls: trusted })
+    return new ProxyAgent({
+      uri: proxy.href,
+      connectTimeout,
+      requestTls: trusted,
+      proxyTls: trusted,
+      // The timeouts of a request do not cover the proxy's answer to CONNECT.
+      clientFactory: (origin, options) => new Pool(origin, { ...options, headersTimeout: connectTimeout }),
+    })
   }
 
   return {
@@ -41,7 +48,10 @@ function trustedCas(): string[] {
   return [...new Set([...getCACertificates('default'), ...getCACertificates('system')])]
 }
 
-/** Some releases of Node.js match no IPv6 address. */
+/**
+ * Also accepts an IPv6 address that the certificate lists, because some releases of Node.js never match such an
+ * address.
+ */
 function checkName(host: string, certificate: PeerCertificate): Error | undefined {
   const hasAddress = isIPv6(host) && new X509Certificate(certificate.raw).checkIP(host) !== undefined
   return hasAddress ? undefined : checkServerIdentity(host, certificate)

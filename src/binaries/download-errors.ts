@@ -6,29 +6,33 @@ import type { Proxy } from './proxy.ts'
 import { officialUrl } from './release.ts'
 
 /** A download, with the proxy of its last request: a redirect can lead to a host that needs another one. */
-export interface Attempt {
+export interface DownloadAttempt {
   url: string
   proxy?: Proxy | undefined
 }
 
-export function badAnswer(attempt: Attempt, answer: Dispatcher.ResponseData, detail: string): DeployError {
+/** The error for a download of etcd that the server has answered with something else than the file. */
+export function badAnswer(attempt: DownloadAttempt, answer: Dispatcher.ResponseData, detail: string): DeployError {
   const { url } = attempt
   const status = answer.statusCode
   const type = answer.headers['content-type']
-  const { code = 'download-failed', message } = meaning(status)
+  const { code = 'download-failed', message } = statusHeadline(status)
   return new DeployError({
     code,
     message: `${fileOf(url)} could not be downloaded: ${message}`,
     tried: triedText(attempt),
     answered: [`status ${status}${typeof type === 'string' ? `, ${type}` : ''}`, detail.slice(0, 300)].join('\n'),
-    next: [...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? withoutSums(url) : []), ...nextAfter(status)],
+    next: [
+      ...(fileOf(url) === 'SHA256SUMS' && isAbsent(status) ? missingSumsAdvice(url) : []),
+      ...adviceForStatus(status),
+    ],
   })
 }
 
 /** Describes a download that failed or was incomplete, for example due to DNS, the connection or a certificate. */
-export function noAnswer(attempt: Attempt, cause: unknown): DeployError {
+export function noAnswer(attempt: DownloadAttempt, cause: unknown): DeployError {
   const { url, proxy } = attempt
-  const error = rootOf(cause)
+  const error = rootCause(cause)
   const answered = typeof error === 'string' ? error : [error.code, error.message].filter(Boolean).join(': ')
   const facts = { tried: triedText(attempt), answered, cause }
   // undici reports this status of a proxy only in the text of an error.
@@ -54,7 +58,7 @@ export function noAnswer(attempt: Attempt, cause: unknown): DeployError {
       proxy === undefined
         ? 'Behind a proxy: set HTTPS_PROXY, and NO_PROXY for internal hosts.'
         : `Check the proxy in ${proxy.variable}. For a direct connection, add the host to no_proxy.`,
-      withoutInternet,
+      offlineAdvice,
     ],
   })
 }
@@ -67,10 +71,10 @@ export function shownUrl(url: string): string {
   return shown.href.replace(/\?.*$/, '?…')
 }
 
-const withoutInternet =
+const offlineAdvice =
   "Without internet: binaries: { mirror: 'https://your-host/v{version}/{file}' }, or { file: './etcd-….tar.gz' } in the inventory."
 
-function withoutSums(url: string): string[] {
+function missingSumsAdvice(url: string): string[] {
   if (!url.startsWith(officialUrl.slice(0, officialUrl.indexOf('{'))))
     return [
       "If the mirror has no checksums: binaries: { mirror: '…', sha256: '…' } in the inventory, with the checksum of the release.",
@@ -85,7 +89,7 @@ function isAbsent(status: number): boolean {
   return status === 404 || status === 410
 }
 
-function meaning(status: number): Headline {
+function statusHeadline(status: number): Headline {
   if (isAbsent(status)) return { code: 'download-not-found', message: 'there is no such file' }
   if (status === 407) return { code: 'proxy-login-needed', message: 'the proxy requires a login' }
   if (status === 401 || status === 403) return { message: 'the server refused access' }
@@ -95,38 +99,38 @@ function meaning(status: number): Headline {
   return { message: `the server answered ${status}` }
 }
 
-function nextAfter(status: number): string[] {
+function adviceForStatus(status: number): string[] {
   if (isAbsent(status))
-    return ['Check `version` in the inventory, and that it is released for this architecture.', withoutInternet]
+    return ['Check `version` in the inventory, and that it is released for this architecture.', offlineAdvice]
   if (status === 407) return ['Add the login to HTTPS_PROXY: http://user:password@proxy:3128.']
   if (status === 200)
     return [
       'Open the URL in a browser on this machine: a proxy or login portal answered instead of the server.',
-      withoutInternet,
+      offlineAdvice,
     ]
-  if (status >= 500) return ['Try again later.', withoutInternet]
-  return [withoutInternet]
+  if (status >= 500) return ['Try again later.', offlineAdvice]
+  return [offlineAdvice]
 }
 
-interface Coded {
+interface ErrorWithCode {
   message: string
   code?: string
 }
 
-function rootOf(cause: unknown): Coded | string {
+function rootCause(cause: unknown): ErrorWithCode | string {
   if (typeof cause === 'string') return cause
-  let error = cause as Error & Coded & { errors?: Error[] }
+  let error = cause as Error & ErrorWithCode & { errors?: Error[] }
   while (error.cause instanceof Error) error = error.cause
   // If a name has several addresses, the error of each is in `errors`.
   return error.message === '' && error.errors?.[0] !== undefined ? error.errors[0] : error
 }
 
-function isAboutCertificates(error: Coded | string): boolean {
+function isAboutCertificates(error: ErrorWithCode | string): boolean {
   if (typeof error === 'string') return false
   return /^(CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|ERR_TLS)/.test(error.code ?? '')
 }
 
-function triedText({ url, proxy }: Attempt): string {
+function triedText({ url, proxy }: DownloadAttempt): string {
   const through = proxy && ` through the proxy ${proxy.url.protocol}//${proxy.url.host} (${proxy.variable})`
   return `GET ${shownUrl(url)}${through ?? ''}`
 }

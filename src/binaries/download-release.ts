@@ -2,8 +2,8 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
-import { fillFolder, type Entry } from './cache.ts'
-import { sumOf } from './checksums.ts'
+import { fillFolder, type CacheEntry } from './cache.ts'
+import { checksumInList } from './checksums.ts'
 import { openWeb, type Web } from './download.ts'
 import type { BinaryRequest } from './get.ts'
 import { releaseUrls, tarballName, type ReleaseSource } from './release.ts'
@@ -15,13 +15,13 @@ export async function downloadRelease(
   request: BinaryRequest,
   cache: string,
   key: string,
-): Promise<Entry['files']> {
+): Promise<CacheEntry['files']> {
   const urls = releaseUrls(source, request)
   const file = tarballName(request)
   const entry = await fillFolder(cache, key, async (folder) => {
     const web = await openWeb(request.signal)
     try {
-      const expected = await expectedSums(web, urls.sums, file, source.sha256?.toLowerCase())
+      const expected = await fetchExpectedSums(web, urls.sums, file, source.sha256?.toLowerCase())
       const tarball = join(folder, 'release.tar.gz')
       const { sha256, size } = await web.save(urls.tarball, tarball, request.onProgress ?? (() => {}))
       for (const { sum, from } of expected) {
@@ -58,7 +58,7 @@ interface ExpectedSum {
   from: string
 }
 
-async function expectedSums(
+async function fetchExpectedSums(
   web: Web,
   url: string | undefined,
   file: string,
@@ -68,7 +68,7 @@ async function expectedSums(
   if (url === undefined) return expected
   const sums = await web.text(url, { absenceIsFine: pinned !== undefined })
   if (sums === undefined) return expected
-  const sum = sumOf(sums, file)
+  const sum = checksumInList(sums, file)
   if (sum === undefined)
     throw new DeployError({
       message: `SHA256SUMS does not name ${file}`,

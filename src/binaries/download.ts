@@ -4,14 +4,16 @@ import { open } from 'node:fs/promises'
 import type { Dispatcher } from 'undici'
 
 import { DeployError } from '#base/errors.ts'
+import { decodeLoosely } from '#base/text-file.ts'
 import { openDispatchers } from './dispatchers.ts'
-import { badAnswer, noAnswer, shownUrl, type Attempt } from './download-errors.ts'
+import { badAnswer, noAnswer, shownUrl, type DownloadAttempt } from './download-errors.ts'
 import { proxyFor } from './proxy.ts'
 
 /** Downloads small texts and large files, through the proxy in the environment variables. */
 export interface Web {
   /** Resolves to undefined if the server does not have the file and `absenceIsFine` is set. */
   text(url: string, options: { absenceIsFine: boolean }): Promise<string | undefined>
+  /** Downloads a gzip file to `path`, which must not exist yet. */
   save(
     url: string,
     path: string,
@@ -24,42 +26,35 @@ export interface Web {
 
 const maxTextBytes = 1024 * 1024
 const maxRedirects = 5
+const gzipFirstByte = 0x1f
 
 /** `stallMs` is the longest time without new data from the server. */
 export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<Web> {
-  const { request } = await import('undici')
+  const { errors, request } = await import('undici')
   const dispatchers = await openDispatchers(stallMs)
 
   async function get<T>(
     url: string,
-    read: (answer: Dispatcher.ResponseData, alive: () => void, attempt: Attempt) => Promise<T>,
+    read: (answer: Dispatcher.ResponseData, attempt: DownloadAttempt) => Promise<T>,
   ): Promise<T> {
-    const attempt: Attempt = { url }
-    const stalled = new AbortController()
-    const timer = setTimeout(() => stalled.abort(), stallMs)
+    const attempt: DownloadAttempt = { url }
     try {
-      const answer = await follow(attempt, url, AbortSignal.any([signal, stalled.signal]))
-      return await read(answer, () => timer.refresh(), attempt)
+      return await read(await follow(attempt, url), attempt)
     } catch (error) {
       signal.throwIfAborted()
       if (error instanceof DeployError || isAboutTheDisk(error)) throw error
-      throw noAnswer(attempt, stalled.signal.aborted ? `no data for ${stallMs / 1000} s` : error)
-    } finally {
-      clearTimeout(timer)
+      const isStalled = error instanceof errors.HeadersTimeoutError || error instanceof errors.BodyTimeoutError
+      throw noAnswer(attempt, isStalled ? `no data for ${stallMs / 1000} s` : error)
     }
   }
 
-  async function follow(
-    attempt: Attempt,
-    url: string,
-    stop: AbortSignal,
-    redirects = 0,
-  ): Promise<Dispatcher.ResponseData> {
+  async function follow(attempt: DownloadAttempt, url: string, redirects = 0): Promise<Dispatcher.ResponseData> {
     const target = new URL(url)
     const headers: Record<string, string> = { 'user-agent': 'etcd-deploy', accept: '*/*' }
     if (target.username !== '') headers.authorization = basicAuth(target)
     attempt.proxy = proxyFor(target, process.env)
-    const answer = await request(target, { dispatcher: dispatchers.through(attempt.proxy), signal: stop, headers })
+    const dispatcher = dispatchers.through(attempt.proxy)
+    const answer = await request(target, { dispatcher, signal, headers, headersTimeout: stallMs, bodyTimeout: stallMs })
     const { location } = answer.headers
     if (answer.statusCode < 300 || answer.statusCode >= 400 || typeof location !== 'string') return answer
     await answer.body.dump()
@@ -68,24 +63,24 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
     // Never switch from https to http: an attacker could then replace both the file and its checksum.
     if (next.protocol !== 'https:' && next.protocol !== target.protocol)
       throw badAnswer(attempt, answer, `redirected from https to ${shownUrl(next.href)}`)
-    return follow(attempt, next.href, stop, redirects + 1)
+    return follow(attempt, next.href, redirects + 1)
   }
 
   return {
     shown: shownUrl,
     close: () => dispatchers.close(),
     text: (url, { absenceIsFine }) =>
-      get(url, async (answer, alive, attempt) => {
+      get(url, async (answer, attempt) => {
         if (absenceIsFine && [403, 404, 410].includes(answer.statusCode)) {
           await answer.body.dump()
           return undefined
         }
-        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await beginning(answer))
-        return readText(answer, alive)
+        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await readFirstChunk(answer))
+        return readText(answer)
       }),
     save: (url, path, onProgress) =>
-      get(url, async (answer, alive, attempt) => {
-        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await beginning(answer))
+      get(url, async (answer, attempt) => {
+        if (answer.statusCode !== 200) throw badAnswer(attempt, answer, await readFirstChunk(answer))
         const length = Number(answer.headers['content-length'])
         const total = Number.isSafeInteger(length) && length > 0 ? length : undefined
         const hash = createHash('sha256')
@@ -93,9 +88,8 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
         let size = 0
         try {
           for await (const chunk of answer.body as AsyncIterable<Buffer>) {
-            // Login pages of proxies and portals have status 200.
-            if (size === 0 && chunk[0] !== 0x1f) throw badAnswer(attempt, answer, chunk.toString('utf8'))
-            alive()
+            // Check that this is gzip, because the login page of a proxy or portal also has status 200.
+            if (size === 0 && chunk[0] !== gzipFirstByte) throw badAnswer(attempt, answer, chunk.toString('utf8'))
             hash.update(chunk)
             await file.writeFile(chunk)
             size += chunk.length
@@ -109,18 +103,23 @@ export async function openWeb(signal: AbortSignal, stallMs = 30_000): Promise<We
   }
 }
 
-async function readText(answer: Dispatcher.ResponseData, alive: () => void): Promise<string> {
-  let text = ''
+/**
+ * Stops reading after `maxTextBytes`. undici's own limit, `maxResponseSize`, does not apply to all connections through
+ * proxies.
+ */
+async function readText(answer: Dispatcher.ResponseData): Promise<string> {
+  const chunks: Buffer[] = []
+  let size = 0
   for await (const chunk of answer.body as AsyncIterable<Buffer>) {
-    alive()
-    text += chunk.toString('utf8')
-    if (text.length > maxTextBytes) break
+    chunks.push(chunk)
+    size += chunk.length
+    if (size > maxTextBytes) break
   }
-  return text
+  return decodeLoosely(Buffer.concat(chunks))
 }
 
 /** Returns the beginning of an error page for the message. */
-async function beginning(answer: Dispatcher.ResponseData): Promise<string> {
+async function readFirstChunk(answer: Dispatcher.ResponseData): Promise<string> {
   for await (const chunk of answer.body as AsyncIterable<Buffer>) return chunk.toString('utf8')
   return ''
 }

@@ -14,11 +14,11 @@ const machines: Record<Architecture, { machine: number; littleEndian: boolean }>
 /** Refuses a file that cannot run on the hosts, before it is sent. */
 export async function checkElf(path: string, name: string, arch: Architecture): Promise<void> {
   const header = await readHead(path)
-  const found = builtFor(header)
-  if (found === arch) return
+  const actualArch = builtFor(header)
+  if (actualArch === arch) return
   throw new DeployError({
     code: 'wrong-architecture',
-    message: `${name} is ${found === undefined ? 'not a 64-bit Linux program' : `built for ${found}`}; these hosts are ${arch}`,
+    message: `${name} is ${actualArch === undefined ? 'not a 64-bit Linux program' : `built for ${actualArch}`}; these hosts are ${arch}`,
     tried: `read the ELF header of ${path}`,
     answered: `first bytes: ${header.toString('hex').replace(/(..)(?=.)/g, '$1 ') || 'none, the file is empty'}`,
     next: `Use binaries for ${arch}; if hosts have different architectures, set one source for each in \`binaries\`.`,
@@ -26,14 +26,16 @@ export async function checkElf(path: string, name: string, arch: Architecture): 
 }
 
 function builtFor(header: Buffer): Architecture | undefined {
+  // The header begins with "\x7fELF". Byte 4 is 2 for 64 bits, byte 5 is 1 for little-endian, and bytes 18 and 19 name
+  // the machine.
   const isElf64 = header.length >= 20 && header.readUInt32BE(0) === 0x7f454c46 && header[4] === 2
   if (!isElf64) return undefined
   const littleEndian = header[5] === 1
   const machine = littleEndian ? header.readUInt16LE(18) : header.readUInt16BE(18)
-  const found = Object.entries(machines).find(
+  const match = Object.entries(machines).find(
     ([, known]) => known.machine === machine && known.littleEndian === littleEndian,
   )
-  return found?.[0] as Architecture | undefined
+  return match?.[0] as Architecture | undefined
 }
 
 async function readHead(path: string): Promise<Buffer> {

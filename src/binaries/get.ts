@@ -2,6 +2,7 @@ import type { Architecture, BinarySource } from '#inventory/model.ts'
 import { cacheFolder, readEntry, type BinaryFile, type BinaryFiles } from './cache.ts'
 import { releaseKey, type RemoteSource } from './release.ts'
 
+/** Which binaries of etcd are needed, and where the inventory says that they come from. */
 export interface BinaryRequest {
   source: BinarySource
   /** The complete version, such as `3.6.18`. */
@@ -13,7 +14,8 @@ export interface BinaryRequest {
   cacheDir?: string
 }
 
-export type Binaries =
+/** Where the binaries are: in files on this machine (the controller), or installed on the hosts. */
+export type AvailableBinaries =
   | {
       kind: 'files'
       version: string
@@ -24,8 +26,9 @@ export type Binaries =
   | { kind: 'installed'; version: string; arch: Architecture; path: string }
 
 /** Like `getBinaries`, but returns undefined instead of downloading or building. */
-export async function cachedBinaries(request: BinaryRequest): Promise<Binaries | undefined> {
+export async function cachedBinaries(request: BinaryRequest): Promise<AvailableBinaries | undefined> {
   const { source } = request
+  // A local source needs no download.
   if ('path' in source) return getBinaries(request)
   return (await cachedRelease(source, request, cacheFolder(request.cacheDir))) === undefined
     ? undefined
@@ -33,17 +36,17 @@ export async function cachedBinaries(request: BinaryRequest): Promise<Binaries |
 }
 
 /** Returns verified etcd binaries on the controller. For cached ones, it only compares size and time of the files. */
-export async function getBinaries(request: BinaryRequest): Promise<Binaries> {
+export async function getBinaries(request: BinaryRequest): Promise<AvailableBinaries> {
   const { source, version, arch } = request
   if (source.kind === 'installed') return { kind: 'installed', version, arch, path: source.path }
   request.signal.throwIfAborted()
   const cache = cacheFolder(request.cacheDir)
-  const files = await filesOf(source, request, cache)
+  const files = await obtainFiles(source, request, cache)
   return { kind: 'files', version, arch, files: withoutStamps(files) as { etcd: BinaryFile; etcdctl: BinaryFile } }
 }
 
 // Load the modules that hash, unpack or download only if the cache has no entry.
-async function filesOf(
+async function obtainFiles(
   source: Exclude<BinarySource, { kind: 'installed' }>,
   request: BinaryRequest,
   cache: string,
@@ -53,10 +56,12 @@ async function filesOf(
   const known = await cachedRelease(source, request, cache)
   if (known !== undefined) return known
   const key = releaseKey(source, request)
+  // The kind `source` builds etcd from its source code.
   if (source.kind === 'source') return (await import('./from-source.ts')).fromSource(request, cache, key)
   return (await import('./download-release.ts')).downloadRelease(source, request, cache, key)
 }
 
+/** Returns the files in the cache, unless the inventory demands another checksum than their tarball had. */
 async function cachedRelease(
   source: RemoteSource,
   request: BinaryRequest,
@@ -67,6 +72,7 @@ async function cachedRelease(
   return pinned === undefined || entry?.tarball?.sha256 === pinned ? entry?.files : undefined
 }
 
+/** Drops the modification times, with which the cache recognises changed files. */
 function withoutStamps(files: BinaryFiles): BinaryFiles {
   return Object.fromEntries(
     Object.entries(files).map(([name, { path, size, sha256, blake2b, gzip }]) => [

@@ -2,9 +2,9 @@ import { join, resolve } from 'node:path'
 
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { BinarySource } from '#inventory/model.ts'
-import { binaryNames, fillFolder, readEntry, stampOf, writeEntry, type Entry, type Stamp } from './cache.ts'
-import { checkVersion } from './check-version.ts'
-import { sha256Of, sumsOf } from './checksums.ts'
+import { binaryNames, fillFolder, readEntry, readStamp, writeEntry, type CacheEntry, type Stamp } from './cache.ts'
+import { refuseOtherVersion } from './check-version.ts'
+import { readSha256, readSums } from './checksums.ts'
 import { checkElf } from './elf.ts'
 import type { BinaryRequest } from './get.ts'
 import { shortHash } from './release.ts'
@@ -15,16 +15,17 @@ export async function fromTarball(
   source: Extract<BinarySource, { kind: 'file' }>,
   { version, arch, signal }: BinaryRequest,
   cache: string,
-): Promise<Entry['files']> {
+): Promise<CacheEntry['files']> {
   const path = resolve(source.path)
   const stamp = await stampOrRefuse(path)
   const expected = source.sha256?.toLowerCase()
   const key = `${version}-${arch}-file-${shortHash(path)}`
-  const known = await readEntry(cache, key)
-  const unchanged = known?.tarball?.stamp?.size === stamp.size && known.tarball.stamp.mtimeMs === stamp.mtimeMs
-  if (known !== undefined && unchanged && (expected ?? known.tarball?.sha256) === known.tarball?.sha256)
-    return known.files
-  const sha256 = await sha256Of(path, signal)
+  const cached = await readEntry(cache, key)
+  const unchanged = cached?.tarball?.stamp?.size === stamp.size && cached.tarball.stamp.mtimeMs === stamp.mtimeMs
+  // Use the cache if the tarball has the same size and time, and the inventory demands no other checksum.
+  if (cached !== undefined && unchanged && (expected ?? cached.tarball?.sha256) === cached.tarball?.sha256)
+    return cached.files
+  const sha256 = await readSha256(path, signal)
   if (expected !== undefined && sha256 !== expected)
     throw new DeployError({
       code: 'checksum-mismatch',
@@ -45,20 +46,21 @@ export async function fromFolder(
   path: string,
   { version, arch, signal }: BinaryRequest,
   cache: string,
-): Promise<Entry['files']> {
+): Promise<CacheEntry['files']> {
   const folder = resolve(path)
   const key = `${version}-${arch}-folder-${shortHash(folder)}`
-  const known = await readEntry(cache, key)
+  const cached = await readEntry(cache, key)
   // etcdutl exists since 3.5.
-  const etcdutl = await stampOf(join(folder, 'etcdutl')).catch(() => undefined)
-  if (known !== undefined && (known.files.etcdutl === undefined) === (etcdutl === undefined)) return known.files
-  const files: Entry['files'] = {}
+  const etcdutl = await readStamp(join(folder, 'etcdutl')).catch(() => undefined)
+  // `readEntry` has checked the files that the entry lists, but would not notice that etcdutl was added.
+  if (cached !== undefined && (cached.files.etcdutl === undefined) === (etcdutl === undefined)) return cached.files
+  const files: CacheEntry['files'] = {}
   for (const name of binaryNames.filter((each) => each !== 'etcdutl' || etcdutl !== undefined)) {
     const file = join(folder, name)
     const stamp = await stampOrRefuse(file)
     await checkElf(file, name, arch)
-    await checkVersion(file, name, version)
-    files[name] = { path: file, ...(await sumsOf(file, signal)), ...stamp }
+    await refuseOtherVersion(file, name, version)
+    files[name] = { path: file, ...(await readSums(file, signal)), ...stamp }
   }
   await writeEntry(cache, key, { v: 3, files })
   return files
@@ -66,7 +68,7 @@ export async function fromFolder(
 
 async function stampOrRefuse(path: string): Promise<Stamp> {
   try {
-    return await stampOf(path)
+    return await readStamp(path)
   } catch (error) {
     throw new DeployError({
       message: `${path} cannot be read`,

@@ -14,12 +14,13 @@ export interface Proxy {
  * `HTTP_PROXY` counts too, the proxy for http also serves https, and loopback never uses a proxy.
  */
 export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Proxy | undefined {
-  const exceptions = `${loopback},${read(env, 'no_proxy')?.value ?? ''}`.split(/[\s,]+/)
+  const exceptions = `${loopback},${readVariable(env, 'no_proxy')?.value ?? ''}`.split(/[\s,]+/)
   if (exceptions.some((entry) => covers(entry, target))) return undefined
-  const forScheme = (target.protocol === 'https:' ? read(env, 'https_proxy') : undefined) ?? read(env, 'http_proxy')
-  const found = forScheme ?? read(env, 'all_proxy')
-  if (found === undefined) return undefined
-  const { variable, value } = found
+  const forScheme =
+    (target.protocol === 'https:' ? readVariable(env, 'https_proxy') : undefined) ?? readVariable(env, 'http_proxy')
+  const setting = forScheme ?? readVariable(env, 'all_proxy')
+  if (setting === undefined) return undefined
+  const { variable, value } = setting
   const url = parseProxy(value)
   if (url !== undefined) return { variable, url }
   // all_proxy may be meant for other programs, with a protocol such as SOCKS4.
@@ -34,7 +35,7 @@ export function proxyFor(target: URL, env: NodeJS.ProcessEnv): Proxy | undefined
 const loopback = 'localhost,127.0.0.0/8,::1'
 
 /** The lower-case variable takes precedence. An empty one counts as unset. */
-function read(env: NodeJS.ProcessEnv, name: string): { variable: string; value: string } | undefined {
+function readVariable(env: NodeJS.ProcessEnv, name: string): { variable: string; value: string } | undefined {
   return [name, name.toUpperCase()]
     .map((variable) => ({ variable, value: env[variable]?.trim() ?? '' }))
     .find(({ value }) => value !== '')
@@ -65,7 +66,8 @@ function isDecodable(text: string): boolean {
 function covers(entry: string, target: URL): boolean {
   const [, withoutPort = entry, port] = /^(\[.+\]|[^:]+):(\d+)$/.exec(entry) ?? []
   if (port !== undefined && port !== (target.port || (target.protocol === 'https:' ? '443' : '80'))) return false
-  const [pattern, host] = [normalizeHost(withoutPort), normalizeHost(target.hostname)]
+  const pattern = normalizeHost(withoutPort)
+  const host = normalizeHost(target.hostname)
   if (pattern === '*') return true
   if (isIP(host) !== 0) return isInRange(host, pattern)
   if (pattern.startsWith('*.')) return host.endsWith(pattern.slice(1))

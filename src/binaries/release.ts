@@ -3,9 +3,10 @@ import { createHash } from 'node:crypto'
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { Architecture, BinarySource } from '#inventory/model.ts'
 
+/** A server that has the tarballs of etcd's releases. */
 export type ReleaseSource = Extract<BinarySource, { kind: 'official' | 'mirror' }>
 
-/** A source that needs the network, unless the cache has the release. */
+/** A source that needs the network, unless the cache has the release. The kind `source` is a build with Go. */
 export type RemoteSource = ReleaseSource | { kind: 'source' }
 
 export interface Release {

@@ -6,12 +6,13 @@ import { createGzip } from 'node:zlib'
 
 import { DeployError } from '#base/errors.ts'
 import type { Architecture } from '#inventory/model.ts'
-import { binaryNames, stampOf, type BinaryName, type Entry, type Stamp } from './cache.ts'
-import { checkVersion } from './check-version.ts'
+import { binaryNames, readStamp, type BinaryName, type CacheEntry, type Stamp } from './cache.ts'
+import { refuseOtherVersion } from './check-version.ts'
 import { SumsOfStream, type Sums } from './checksums.ts'
 import { checkElf } from './elf.ts'
 import { readTarball, type TarEntry } from './tar.ts'
 
+/** A release tarball, the directory to unpack it into, and the version and architecture that it must have. */
 export interface Unpacking {
   tarball: string
   folder: string
@@ -21,23 +22,26 @@ export interface Unpacking {
 }
 
 /** Unpacks only etcd, etcdctl and etcdutl, which must be regular files directly in the release's top directory. */
-export async function unpack({ tarball, ...into }: Unpacking): Promise<Entry['files']> {
+export async function unpack({ tarball, ...into }: Unpacking): Promise<CacheEntry['files']> {
   return checkedFiles(await extract(tarball, into.folder, into.signal), into)
 }
 
-/** Checks version and architecture of the programs in a new directory of the cache, and compresses them. */
+/**
+ * Checks the version and architecture of the programs in `folder`, a new directory of the download cache, and
+ * compresses them. `sums` has their checksums. Returns their description for the cache.
+ */
 export async function checkedFiles(
   sums: ReadonlyMap<BinaryName, Sums>,
   { folder, version, arch, signal }: Omit<Unpacking, 'tarball'>,
-): Promise<Entry['files']> {
+): Promise<CacheEntry['files']> {
   for (const name of sums.keys()) {
     await checkElf(join(folder, name), name, arch)
-    await checkVersion(join(folder, name), name, version)
+    await refuseOtherVersion(join(folder, name), name, version)
   }
   const files = await Promise.all(
     [...sums].map(async ([name, itsSums]) => {
       const path = join(folder, name)
-      return [name, { path, ...itsSums, ...(await stampOf(path)), gzip: await compress(path, signal) }] as const
+      return [name, { path, ...itsSums, ...(await readStamp(path)), gzip: await compress(path, signal) }] as const
     }),
   )
   return Object.fromEntries(files)
@@ -48,7 +52,7 @@ async function compress(path: string, signal: AbortSignal): Promise<{ path: stri
   const to = `${path}.gz`
   const out = createWriteStream(to, { flags: 'wx', mode: 0o600, flush: true })
   await pipeline(createReadStream(path), createGzip({ level: 4 }), out, { signal })
-  return { path: to, ...(await stampOf(to)) }
+  return { path: to, ...(await readStamp(to)) }
 }
 
 async function extract(tarball: string, folder: string, signal: AbortSignal): Promise<Map<BinaryName, Sums>> {
@@ -56,17 +60,19 @@ async function extract(tarball: string, folder: string, signal: AbortSignal): Pr
   let topFolder: string | undefined
   try {
     await readTarball(tarball, signal, async (entry) => {
-      const found = expectedName(entry)
-      if (found === undefined) return
-      topFolder ??= found.top
-      if (sums.has(found.name) || found.top !== topFolder) throw new Error(`the archive contains ${found.name} twice`)
+      const binary = programIn(entry)
+      if (binary === undefined) return
+      topFolder ??= binary.top
+      if (sums.has(binary.name) || binary.top !== topFolder)
+        throw new Error(`the archive contains ${binary.name} twice`)
       if (!entry.isFile) throw new Error(`${entry.name} is not a regular file`)
-      sums.set(found.name, await writeOut(entry, join(folder, found.name)))
+      sums.set(binary.name, await writeOut(entry, join(folder, binary.name)))
     })
     for (const name of ['etcd', 'etcdctl'] as const)
       if (!sums.has(name)) throw new Error(`the archive has no ${name} directly in its top directory`)
   } catch (error) {
     signal.throwIfAborted()
+    // An error of the file system, such as a full disk, says nothing about the archive.
     if ((error as NodeJS.ErrnoException).syscall !== undefined) throw error
     throw new DeployError({
       message: `${tarball} is not a complete release of etcd`,
@@ -82,7 +88,8 @@ async function extract(tarball: string, folder: string, signal: AbortSignal): Pr
   return sums
 }
 
-function expectedName(entry: TarEntry): { top: string; name: BinaryName } | undefined {
+/** If the entry is one of etcd's programs directly in a top directory, returns the names of both. */
+function programIn(entry: TarEntry): { top: string; name: BinaryName } | undefined {
   const parts = entry.name.replace(/^\.\//, '').split('/')
   const [top, last] = parts
   const name = binaryNames.find((each) => each === last)

@@ -3,14 +3,14 @@ import { Argument, type Command } from '@commander-js/extra-typings'
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import { withExamples } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
-import type { Shell } from './completion-scripts.ts'
+import type { CompletionShell } from './completion-scripts.ts'
 
 export function addCompletion(root: Command, end: (code: ExitCode) => void): void {
-  const shells: Shell[] = ['bash', 'zsh', 'fish']
+  const shells: CompletionShell[] = ['bash', 'zsh', 'fish']
   const completion = declareCommand(root, 'completion', {
     kind: 'reads',
     needs: 'nothing',
-    listed: { group: 'Reference', place: 20, summary: 'print a script for completion in bash, zsh or fish' },
+    listed: { group: 'Reference', position: 20, summary: 'print a script for completion in bash, zsh or fish' },
   })
   withExamples(completion, ['completion bash', 'completion fish'])
     .description('print a script with which a shell completes commands, options and nodes')

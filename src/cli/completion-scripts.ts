@@ -1,12 +1,12 @@
 import { loadInventory } from '#inventory/load.ts'
 
-export type Shell = 'bash' | 'zsh' | 'fish'
+export type CompletionShell = 'bash' | 'zsh' | 'fish'
 
 /**
  * Each script asks etcd-deploy for the candidates, so that they always match the installed version. If there are no
  * candidates, the shell completes file names.
  */
-export const scripts: Record<Shell, string> = {
+export const scripts: Record<CompletionShell, string> = {
   bash: `_etcd_deploy() {
   local IFS=$'\\n'
   COMPREPLY=($(etcd-deploy completion bash -- "\${COMP_WORDS[@]:1:COMP_CWORD}" 2>/dev/null))
@@ -38,7 +38,7 @@ complete -c etcd-deploy -f -a '(__etcd_deploy_complete)'
 }
 
 /** Writes a candidate as the shell's script expects it. bash shows no descriptions. */
-export function candidateLine(shell: Shell, word: string, description = ''): string {
+export function candidateLine(shell: CompletionShell, word: string, description = ''): string {
   if (shell === 'bash' || description === '') return word
   return shell === 'fish' ? `${word}\t${description}` : `${word.replaceAll(':', '\\:')}:${description}`
 }

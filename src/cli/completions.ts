@@ -1,9 +1,13 @@
 import type { CommandUnknownOpts, Option } from '@commander-js/extra-typings'
 
-import { continueList, nodeNames, candidateLine, type Shell } from './completion-scripts.ts'
+import { continueList, nodeNames, candidateLine, type CompletionShell } from './completion-scripts.ts'
 
 /** Returns one line for each completion of the last word. */
-export async function completions(root: CommandUnknownOpts, shell: Shell, words: readonly string[]): Promise<string> {
+export async function completions(
+  root: CommandUnknownOpts,
+  shell: CompletionShell,
+  words: readonly string[],
+): Promise<string> {
   // bash separates `--on=node1` at the equals sign.
   const before = words.slice(0, -1).filter((word) => word !== '=')
   const last = words.at(-1) === '=' ? '' : (words.at(-1) ?? '')
@@ -21,17 +25,15 @@ interface Candidate {
  * word. The shell itself completes file names.
  */
 async function candidatesFor(root: CommandUnknownOpts, before: readonly string[], last: string): Promise<Candidate[]> {
-  const { command, values, open, inventory } = read(root, before)
+  const { command, values, pendingOption, inventory } = parseTypedLine(root, before)
   const asWords = (words: readonly string[]): Candidate[] => words.map((word) => ({ word }))
   const nodes = async (): Promise<Candidate[]> => asWords(continueList(await nodeNames(inventory), last))
-  if (open !== undefined) {
-    if (open.argChoices !== undefined) return asWords(open.argChoices)
-    return /<(nodes|members)>/.test(open.flags) ? nodes() : []
+  if (pendingOption !== undefined) {
+    if (pendingOption.argChoices !== undefined) return asWords(pendingOption.argChoices)
+    return /<(nodes|members)>/.test(pendingOption.flags) ? nodes() : []
   }
   if (last.startsWith('-'))
-    return command.options.flatMap(({ hidden, long, description }) =>
-      hidden || long === undefined ? [] : { word: long, description },
-    )
+    return command.options.flatMap(({ long, description }) => (long === undefined ? [] : { word: long, description }))
   if (command.commands.length > 0)
     return command.commands.map((each) => ({ word: each.name(), description: each.description() }))
   const declared = command.registeredArguments
@@ -45,28 +47,28 @@ interface TypedLine {
   /** The arguments of the command. */
   values: string[]
   /** The option whose value comes next. */
-  open: Option | undefined
+  pendingOption: Option | undefined
   inventory: string | undefined
 }
 
-function read(root: CommandUnknownOpts, words: readonly string[]): TypedLine {
-  const reading: TypedLine = { command: root, values: [], open: undefined, inventory: undefined }
+function parseTypedLine(root: CommandUnknownOpts, words: readonly string[]): TypedLine {
+  const line: TypedLine = { command: root, values: [], pendingOption: undefined, inventory: undefined }
   for (const word of words) {
-    const { command, open } = reading
-    reading.open = undefined
-    if (open !== undefined) {
-      if (open.long === '--inventory') reading.inventory = word
+    const { command, pendingOption } = line
+    line.pendingOption = undefined
+    if (pendingOption !== undefined) {
+      if (pendingOption.long === '--inventory') line.inventory = word
     } else if (word.startsWith('-')) {
       const option = command.options.find(({ long, short }) => word === long || word === short)
-      reading.open = option?.required === true ? option : undefined
+      line.pendingOption = option?.required === true ? option : undefined
     } else {
       const inner = command.commands.find((each) => each.name() === word)
-      if (inner !== undefined) reading.command = inner
+      if (inner !== undefined) line.command = inner
       else {
-        if (command.registeredArguments[reading.values.length]?.name() === 'inventory') reading.inventory = word
-        reading.values.push(word)
+        if (command.registeredArguments[line.values.length]?.name() === 'inventory') line.inventory = word
+        line.values.push(word)
       }
     }
   }
-  return reading
+  return line
 }

@@ -1,15 +1,16 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 
 import { typedCommand } from '#base/suggest.ts'
-import { wholeName } from '#session/command-options.ts'
-import { isArgument, isUnknown, optionOf, wordsOf, type Word } from './words.ts'
+import { fullCommandName } from '#session/command-options.ts'
+import { isArgument, isUnknownWord, optionOf, commandLineWords, type Word } from './words.ts'
 
 /** Whether the program accepts this command line. */
 export type Parses = (args: readonly string[]) => boolean
 
 /**
- * Explains an option that people know from other tools. It suggests a whole command only if that parses, as the line
- * may have further mistakes. `rest` begins with `--`.
+ * Explains an unknown option that people know from other tools, such as Ansible's `--limit` for our `--on`. It suggests
+ * a whole corrected command only if that parses, as the line may have further mistakes. `words` are the arguments and
+ * options after the command's name, each option together with its value. `rest` is `--` and all after it.
  */
 export function foreignOption(
   command: CommandUnknownOpts,
@@ -17,11 +18,11 @@ export function foreignOption(
   rest: readonly string[],
   parses: Parses,
 ): [message: string, next: string] | undefined {
-  const at = words.findIndex(isUnknown)
-  const flag = words[at]?.flag
+  const index = words.findIndex(isUnknownWord)
+  const flag = words[index]?.flag
   if (flag === undefined) return undefined
   const unknown = `unknown option '${flag}'`
-  const hint = translate(command, words, at)?.hint
+  const hint = translate(command, words, index)?.hint
   if (hint !== undefined) {
     const line = [...translateLine(command, words), ...rest]
     return [unknown, parses(line) ? `did you mean: ${typedCommand(line)}` : hint]
@@ -30,6 +31,7 @@ export function foreignOption(
   return /^(--version|-V)$/.test(flag) ? [unknown, 'for the version of etcd-deploy: etcd-deploy --version'] : undefined
 }
 
+/** The options of other tools, and ours for the same purpose. */
 const usualOptions: readonly [typed: RegExp, meant: string][] = [
   [/^--version$/, '--etcd'],
   [/^(--(nodes?|hosts?|members?|limit|target)|-[lH])$/, '--on'],
@@ -41,6 +43,7 @@ const usualOptions: readonly [typed: RegExp, meant: string][] = [
   [/^(--become|-b)$/, '--sudo'],
 ]
 
+/** The words that replace an option of another tool, and the hint to print if no whole command can be suggested. */
 interface Translation {
   texts: string[]
   /** The texts also replace the next word. */
@@ -49,37 +52,42 @@ interface Translation {
   hint: string
 }
 
+/**
+ * Returns the command line with our options. A dry run of `up` becomes `plan`, without the options that `plan` lacks.
+ */
 function translateLine(command: CommandUnknownOpts, words: readonly Word[]): string[] {
-  const all = words.map((_, at) => translate(command, words, at))
-  const args = words.flatMap((word, at) => (all[at - 1]?.takesNext ? [] : (all[at] ?? word).texts))
+  const all = words.map((_, index) => translate(command, words, index))
+  const args = words.flatMap((word, index) => (all[index - 1]?.takesNext ? [] : (all[index] ?? word).texts))
   const plan = command.parent?.commands.find((each) => each.name() === 'plan')
   if (plan === undefined || !all.some((each) => each?.isDryRun)) return [...pathOf(command), ...args]
   const fitsPlan = ({ option }: Word): boolean =>
     option === undefined || optionOf(plan, option.long ?? '') !== undefined
-  return ['plan', ...wordsOf(command, args).flatMap((word) => (fitsPlan(word) ? word.texts : []))]
+  return ['plan', ...commandLineWords(command, args).flatMap((word) => (fitsPlan(word) ? word.texts : []))]
 }
 
-function translate(command: CommandUnknownOpts, words: readonly Word[], at: number): Translation | undefined {
-  const { flag, option, texts: [text = ''] = [] } = words[at] ?? {}
+function translate(command: CommandUnknownOpts, words: readonly Word[], index: number): Translation | undefined {
+  const { flag, option, texts: [text = ''] = [] } = words[index] ?? {}
   if (flag === undefined || option !== undefined) return undefined
   const value = text.slice(flag.length + 1)
   if (command.name() === 'up' && /^(--(dry-?run|check|diff|noop)|-n)$/.test(flag))
     return { texts: [], isDryRun: true, hint: 'the command plan shows what up would change' }
   if (command.name() === 'upgrade' && /^(--(version|to|etcd|release)|-V)$/.test(flag)) {
+    // The version becomes the argument: the value after `=`, an argument that is there already, or a placeholder.
     const texts = value !== '' ? [value] : words.some(isArgument) ? [] : ['VERSION']
     return { texts, hint: 'upgrade takes the version as its argument' }
   }
   for (const [typed, meant] of usualOptions) {
-    const own = optionOf(command, meant)
-    if (own === undefined) continue
-    const hint = `did you mean the option ${own.flags}?`
-    if (typed.test(`${text} ${words[at + 1]?.texts[0]}`)) return { texts: [meant], takesNext: true, hint }
+    const option = optionOf(command, meant)
+    if (option === undefined) continue
+    const hint = `did you mean the option ${option.flags}?`
+    // The pattern may match two words (`-o json`), the whole word, or only the flag of `--flag=value`.
+    if (typed.test(`${text} ${words[index + 1]?.texts[0]}`)) return { texts: [meant], takesNext: true, hint }
     if (typed.test(text)) return { texts: [meant], hint }
-    if (typed.test(flag) && own.required) return { texts: [meant, value], hint }
+    if (typed.test(flag) && option.required) return { texts: [meant, value], hint }
   }
   return undefined
 }
 
 function pathOf(command: CommandUnknownOpts): string[] {
-  return wholeName(command).split(' ').slice(1)
+  return fullCommandName(command).split(' ').slice(1)
 }

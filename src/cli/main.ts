@@ -20,13 +20,15 @@ export async function main(args: readonly string[]): Promise<number> {
     import('./command-line.ts'),
     import('#base/suggest.ts'),
   ])
+  // `help member add` means `member add --help`.
   if (args[0] === 'help' && args.length > 2) return main([...args.slice(1), '--help'])
   let code: number = exitCode.done
   const root = program(ownVersion(), (answer) => (code = answer))
   const line = readCommandLine(root, args)
   if ('error' in line) {
     process.stderr.write(line.error)
-    return misused(args, line.error)
+    // This adds the JSON form of the error if `--json` is set.
+    return reportUsageError(args, line.error)
   }
   if (line.warning !== undefined) process.stderr.write(line.warning)
   setTypedCommand(line.args)
@@ -34,6 +36,7 @@ export async function main(args: readonly string[]): Promise<number> {
     await root.parseAsync(line.args, { from: 'user' })
   } catch (error) {
     if (!(error instanceof DeployError)) return usageCode(args, error)
+    // Print the error as text on stderr.
     await (await import('#session/print-error.ts')).wordFailure(error)
     return error.exitCode
   }
@@ -44,10 +47,11 @@ export async function main(args: readonly string[]): Promise<number> {
 async function usageCode(args: readonly string[], error: unknown): Promise<number> {
   const { code, exitCode: status, message = '' } = error as { code?: string; exitCode?: number; message?: string }
   if (code === undefined || !code.startsWith('commander.')) throw error
-  return status === 0 ? exitCode.done : misused(args, message)
+  return status === 0 ? exitCode.done : reportUsageError(args, message)
 }
 
-async function misused(args: readonly string[], printed: string): Promise<number> {
+/** The message is on stderr already. With `--json`, this also prints it as JSON. */
+async function reportUsageError(args: readonly string[], printed: string): Promise<number> {
   if (args.includes('--json')) {
     const [message = ''] = printed.replace(/^error: /, '').split('\n')
     const { answerFailure } = await import('#session/print-error.ts')

@@ -1,6 +1,6 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 
-import { groupTitles, listingOf } from '#session/declare-command.ts'
+import { groupTitles, helpListing } from '#session/declare-command.ts'
 
 export interface CommandGroup {
   title: string
@@ -9,10 +9,10 @@ export interface CommandGroup {
 
 /** The commands of `etcd-deploy --help` and of the reference. One without a listing, such as `help`, comes last. */
 export function commandGroups(commands: readonly CommandUnknownOpts[]): CommandGroup[] {
-  const last = { group: groupTitles.at(-1), place: Number.MAX_SAFE_INTEGER }
+  const last = { group: groupTitles.at(-1), position: Number.MAX_SAFE_INTEGER }
   const listed = commands
-    .map((command) => ({ command, ...(listingOf(command) ?? { ...last, summary: command.description() }) }))
-    .toSorted((one, other) => one.place - other.place)
+    .map((command) => ({ command, ...(helpListing(command) ?? { ...last, summary: command.description() }) }))
+    .toSorted((one, other) => one.position - other.position)
   return groupTitles.map((title) => ({ title, commands: listed.filter(({ group }) => group === title) }))
 }
 

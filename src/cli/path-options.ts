@@ -16,7 +16,9 @@ export function expandPathOptions(command: CommandUnknownOpts): string[] {
   })
 }
 
-/** `--ssh-key` is written into an inventory, where `~` fits every controller. */
+/**
+ * Whether the option takes a local path. `--ssh-key` is excluded: it is written into an inventory, where `~` must stay.
+ */
 function isPath({ flags, long }: Option): boolean {
   return long === '--from' || (/<(file|dir|path)>/.test(flags) && long !== '--ssh-key')
 }

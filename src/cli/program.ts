@@ -8,7 +8,6 @@ import { examples } from '#session/command-options.ts'
 import { addCompletion } from './completion-program.ts'
 import { showInGroups } from './overview.ts'
 import { expandPathOptions } from './path-options.ts'
-import { acceptReleasedSpellings } from './released-spellings.ts'
 import { keepRepeatedOptions } from './repeated-options.ts'
 
 /** Declares all commands. Each one loads its code only when it is called. */
@@ -32,8 +31,6 @@ export function program(version: string, end: (code: number) => void): Command {
   for (const addCommands of allFeatures.flatMap(({ commands }) => commands)) addCommands(root, end)
   addCompletion(root, end)
   keepRepeatedOptions(root)
-  // After that check, which would not know that an old option takes a list.
-  acceptReleasedSpellings(root)
   showInGroups(root)
   // Otherwise `upgrade --version 3.6.18` would print our version, and succeed.
   root.enablePositionalOptions()

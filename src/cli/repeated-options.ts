@@ -15,16 +15,16 @@ export function isList(option: Option): boolean {
 
 function watch(command: CommandUnknownOpts, option: Option): void {
   /** null stands for an option without its optional value. */
-  const given = new Set<string | null>()
+  const typedValues = new Set<string | null>()
   // The listener of commander runs first, so each value has been validated.
   command.on(`option:${option.name()}`, (text: string | null) => {
-    given.add(text)
-    if (given.size === 1) return
+    typedValues.add(text)
+    if (typedValues.size === 1) return
     if (!isList(option)) {
-      const values = [...given].map((each) => (each === null ? 'without a value' : JSON.stringify(each)))
+      const values = [...typedValues].map((each) => (each === null ? 'without a value' : JSON.stringify(each)))
       command.error(`error: ${option.long} is given twice, ${values.join(' and ')}: give it only once`)
     }
-    const joined = [...given].join(',')
+    const joined = [...typedValues].join(',')
     command.setOptionValue(option.attributeName(), option.parseArg?.(joined, undefined) ?? joined)
   })
 }

@@ -1,7 +1,7 @@
 import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 
 import { nearest } from '#base/nearest.ts'
-import { wholeName } from '#session/command-options.ts'
+import { fullCommandName } from '#session/command-options.ts'
 
 /**
  * Returns an error message if a word is no command. commander does not report it if `--help` follows: it prints the
@@ -19,11 +19,12 @@ export function unknownCommand(root: CommandUnknownOpts, args: readonly string[]
 }
 
 function messageFor(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): string {
-  const suggested = word === 'version' ? [`${root.name()} --version`] : suggestions(root, group, word).map(wholeName)
+  const suggested =
+    word === 'version' ? [`${root.name()} --version`] : suggestions(root, group, word).map(fullCommandName)
   return [
     `error: unknown command '${word}'`,
     ...(suggested.length === 0 ? [] : [`did you mean: ${suggested.join(', or ')}`]),
-    `(${wholeName(group)} --help lists the commands)`,
+    `(${fullCommandName(group)} --help lists the commands)`,
     '',
   ].join('\n')
 }
@@ -55,11 +56,11 @@ const usualWords: readonly [typed: RegExp, ...meant: string[]][] = [
 
 /** Finds commands of this name in other groups, or else the most similar name, first in this group and then in all. */
 function suggestions(root: CommandUnknownOpts, group: CommandUnknownOpts, word: string): CommandUnknownOpts[] {
-  const all = callable(root)
-  const typed = `${wholeName(group)} ${word}`.slice(root.name().length + 1)
+  const all = leafCommands(root)
+  const typed = `${fullCommandName(group)} ${word}`.slice(root.name().length + 1)
   const [, ...meant] = usualWords.find(([pattern]) => pattern.test(typed)) ?? []
   if (meant.length > 0)
-    return meant.flatMap((name) => all.filter((command) => wholeName(command) === `${root.name()} ${name}`))
+    return meant.flatMap((name) => all.filter((command) => fullCommandName(command) === `${root.name()} ${name}`))
   const elsewhere = all.filter((command) => command.name() === word)
   if (elsewhere.length > 0) return elsewhere
   for (const candidates of [group.commands, all]) {
@@ -72,6 +73,6 @@ function suggestions(root: CommandUnknownOpts, group: CommandUnknownOpts, word: 
 }
 
 /** Lists the commands below this one that can be called, without groups. */
-export function callable(command: CommandUnknownOpts): CommandUnknownOpts[] {
-  return command.commands.flatMap((each) => (each.commands.length === 0 ? [each] : callable(each)))
+export function leafCommands(command: CommandUnknownOpts): CommandUnknownOpts[] {
+  return command.commands.flatMap((each) => (each.commands.length === 0 ? [each] : leafCommands(each)))
 }

@@ -9,7 +9,7 @@ export interface Word {
 }
 
 /** Groups the words between the command and `--` as commander does. */
-export function wordsOf(command: CommandUnknownOpts, args: readonly string[]): Word[] {
+export function commandLineWords(command: CommandUnknownOpts, args: readonly string[]): Word[] {
   const words: Word[] = []
   for (const text of args) {
     const last = words.at(-1)
@@ -30,6 +30,6 @@ export function isArgument(word: Word | undefined): boolean {
   return word !== undefined && word.flag === undefined
 }
 
-export function isUnknown({ flag, option }: Word): boolean {
+export function isUnknownWord({ flag, option }: Word): boolean {
   return flag !== undefined && option === undefined
 }

@@ -1,7 +1,10 @@
 import { featuresAs } from '#base/feature-list.ts'
 import type { Cluster, HostCluster, Node, SecretSource } from '#inventory/model.ts'
 
-/** The files that a feature puts on member hosts. Both the probe and the desired state come from `list`. */
+/**
+ * The files that an optional feature, such as backups, puts on the hosts of members. `list` decides both which files
+ * are read from a host (by the script called the probe) and which files the host must have.
+ */
 export interface FeatureFiles {
   /** The name of the step that installs them, and their key in `DesiredMember.featureFiles`. */
   step: string
@@ -11,6 +14,8 @@ export interface FeatureFiles {
   withoutSecrets: string
   /** Also lists the files that the inventory does not ask for, so that the step can find and remove them. */
   list(cluster: Cluster): FeatureFile[]
+  /** The files and directories that may hold secrets, for a cleanup by hand. */
+  secretPaths?(cluster: Cluster): string[]
 }
 
 /** All of them belong to root. */
@@ -32,12 +37,13 @@ interface SecretFile {
   source: SecretSource
 }
 
-/** The step creates it in another way, such as `systemctl enable`. The probe only reads whether it exists. */
+/** A symbolic link that a command creates, such as `systemctl enable`. The probe only reads whether it exists. */
 interface Link {
   kind: 'link'
   path: string
 }
 
+/** The part of a feature's definition that this module reads. */
 export interface DeclaresFiles {
   /** The files that the hosts of members get. */
   files?: FeatureFiles

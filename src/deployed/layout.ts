@@ -19,54 +19,74 @@ export interface Layout {
   peerKey: string
   clientCrl: string
   peerCrl: string
-  /** With it, members sign the tokens of logins with a password. */
+  /** The key with which members sign the tokens for password logins. */
   tokenKey: string
+  /** The client certificate for etcdctl on this host, which the admin group may read. */
   adminDir: string
   adminCa: string
   adminCert: string
   adminKey: string
   unit: string
-  /** The usual path of the script `etcdctl` for people. Some hosts need another one: see `wrapperFolders`. */
+  /**
+   * The usual path of the wrapper, our script `etcdctl` for people. Some hosts need another one: see `wrapperFolders`.
+   */
   wrapper: string
   /** Records about the cluster and unfinished operations, which must survive the loss of the data directory. */
   stateDir: string
+  /**
+   * The file that marks the cluster as bootstrapped ("formed"), with its ID and token. It prevents a second bootstrap.
+   */
   formed: string
+  /** The record of an unfinished command that can be resumed. */
   operation: string
-  /** The last run of `maintain`. */
+  /** The record of the last run of the command `maintain`. */
   maintained: string
-  /** Who has last rebuilt `pki/` from the hosts, and when. */
+  /**
+   * The file that says who has last rebuilt a lost `pki/` (the user's CA and certificates) from the hosts, and when.
+   */
   takenBack: string
+  /** The revoked certificates whose connections have been closed, or must still be closed. */
+  revocations: string
   /** How an adopted member ran before: `adopt --revert` restores it from this directory. */
   adoptedDir: string
+  /** The file in `adoptedDir` that describes this. */
   adopted: string
   /** Exists while `adopt` converts the member. */
   adopting: string
-  /** The unit writes a file here when the member is ready. */
+  /** The unit writes the file `wasReady` into this directory when the member is ready. */
   readyDir: string
   wasReady: string
-  /** Previous files, kept until the restarted member is healthy. */
+  /** The member's files from before a restart, kept for a rollback until it is healthy again. */
   previousDir: string
   lockDir: string
 }
 
-/** `member` in `paths.wal`: etcd creates it as `member.tmp` and renames it, which is impossible for a mount point. */
+/**
+ * The WAL directory is `member` below `paths.wal`, not that path itself. etcd creates it as `member.tmp` and renames
+ * it, which is impossible for a mount point.
+ */
 export function walDirOf({ paths: { wal } }: HostCluster): string | undefined {
   return wal === undefined ? undefined : `${wal}/member`
 }
 
-/** The directories of rollback files. A restart fills `.new` before it renames it, and a rollback may need `.next`. */
+/**
+ * Returns all directories that may hold the files for rolling back a failed restart. A restart fills `previous.new` and
+ * then renames it to `previous`, and a rollback may need `previous.next`.
+ */
 export function rollbackDirs({ previousDir }: Pick<Layout, 'previousDir'>): string[] {
   return ['', '.new', '.next'].map((suffix) => previousDir + suffix)
 }
 
+/** The possible directories of the wrappers: our scripts `etcdctl` and `etcdutl`, which run the real programs. */
 export const wrapperFolders = {
   usual: '/usr/local/bin',
   /** For hosts with a read-only /usr. */
   writable: '/opt/bin',
-  /** This is used if sudo does not search the usual directory. /usr/bin is left to the real etcdctl of packages. */
+  /** For hosts whose sudo does not search the usual directory. /usr/bin is left to the real etcdctl of packages. */
   sudo: '/usr/sbin',
 }
 
+/** With another service name than `etcd`, the wrapper has that name as a suffix: `etcdctl-NAME`. */
 export function wrapperPath(
   { service: { name } }: Pick<Cluster, 'service'>,
   tool: 'etcdctl' | 'etcdutl',
@@ -127,6 +147,7 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     operation: `${state}/operation.json`,
     maintained: `${state}/maintain.json`,
     takenBack: `${state}/taken-back.json`,
+    revocations: `${state}/revocations.json`,
     adoptedDir: `${state}/adopted`,
     adopted: `${state}/adopted/adopted.json`,
     adopting: `${state}/adopting`,

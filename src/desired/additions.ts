@@ -2,7 +2,7 @@ import type { Cluster } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { CertificateGroup } from './certificate-requests.ts'
-import type { Formation } from './formation.ts'
+import type { BootstrapState } from './formation.ts'
 
 /** What a feature adds to the desired state of every member. A member restarts if its environment changes. */
 export interface Additions {
@@ -15,7 +15,7 @@ export interface Additions {
 export interface Preparing {
   cluster: Cluster
   store: PkiStore | undefined
-  formation: Formation
+  formation: BootstrapState
   observed: ObservedState
   /** False if the command only compares: then placeholders stand for what it would create in `pki/`. */
   mayWrite: boolean

@@ -16,6 +16,6 @@ export function admittingNames(
   names: readonly string[],
 ): string[] {
   const allowed = allowedByAll(nodes, `${port}-cert-allowed-hostname`) ?? []
-  const own = sansOf(names)
-  return allowed.some((name) => namesHost(own, name.toLowerCase())) ? [] : allowed.slice(0, 1)
+  const sans = sansOf(names)
+  return allowed.some((name) => namesHost(sans, name.toLowerCase())) ? [] : allowed.slice(0, 1)
 }

@@ -2,7 +2,7 @@ import { DeployError, exitCode, combineErrors, type ExitCode } from '#base/error
 import type { Cluster } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
-import { chainProblems, forbiddenBy, untolerated, type Rejection } from '#pki/checks/verify-leaf.ts'
+import { chainProblems, forbiddenBy, untolerated, type CertificateRejection } from '#pki/checks/verify-leaf.ts'
 import { usagesOf, type LeafKind } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
 import { leafRequests, neededNames, type NamedRequest } from './certificate-requests.ts'
@@ -10,13 +10,13 @@ import { leafRequests, neededNames, type NamedRequest } from './certificate-requ
 /** Returns the CA that signs a kind of certificate. */
 export type CaOf = (kind: LeafKind) => Certificate
 
-/** Removes optional names that this CA does not allow from the request. */
+/** A CA may have name constraints. Removes the optional names (`spare`) that they forbid from the request. */
 export function allowedRequest(request: NamedRequest, ca: Certificate): NamedRequest {
   const { spare = [] } = request
   if (spare.length === 0) return request
   const forbidden = new Set(forbiddenBy(ca, request).flatMap((each) => each.forbidden ?? []))
-  const stays = (name: string): boolean => !forbidden.has(name) || !spare.includes(name)
-  return { ...request, dnsNames: request.dnsNames.filter(stays), ipAddresses: request.ipAddresses.filter(stays) }
+  const isKept = (name: string): boolean => !forbidden.has(name) || !spare.includes(name)
+  return { ...request, dnsNames: request.dnsNames.filter(isKept), ipAddresses: request.ipAddresses.filter(isKept) }
 }
 
 /** Refuses a new CA that does not allow the names and addresses that members need, before the rotation begins. */
@@ -33,24 +33,26 @@ export function refuseForbidden(requests: readonly NamedRequest[], caOf: CaOf): 
   const reasons = requests.flatMap(({ name, ...request }) =>
     forbiddenBy(caOf(request.kind), request).map(({ reason }) => ({ name, reason })),
   )
-  const once = [...new Map(reasons.map((each) => [`${each.name} ${each.reason}`, each])).values()]
-  if (once.length === 0) return
-  const errors = once.map(({ name, reason }) => caRefusal(`no valid certificate can be issued for ${name}: ${reason}`))
+  const distinctReasons = [...new Map(reasons.map((each) => [`${each.name} ${each.reason}`, each])).values()]
+  if (distinctReasons.length === 0) return
+  const errors = distinctReasons.map(({ name, reason }) =>
+    caRefusal(`no valid certificate can be issued for ${name}: ${reason}`),
+  )
   throw combineErrors(errors, `${errors.length} certificates cannot be issued; nothing was changed`)
 }
 
 /**
  * Refuses a CA that cannot sign certificates for this cluster, as far as the inventory shows. `inUse` lists the flaws
- * that the members already accept.
+ * of the CAs that the members already work with. The same flaw in this CA is no reason to refuse it.
  */
-export function refuseUnfitCa(cluster: Cluster, ca: Certificate, inUse: readonly Rejection[] = []): void {
-  const found = [
+export function refuseUnfitCa(cluster: Cluster, ca: Certificate, inUse: readonly CertificateRejection[] = []): void {
+  const rejections = [
     ...untolerated(chainProblems([ca], usagesOf('server')), (flaw) => inUse.some((each) => each.flaw === flaw)),
     ...forbiddenBy(ca, sansOf(cluster.nodes.flatMap((node) => neededNames(cluster, node, { addresses: [] })))),
   ]
-  if (found.length > 0)
+  if (rejections.length > 0)
     throw combineErrors(
-      found.map(({ reason }) => caRefusal(reason, exitCode.usage)),
+      rejections.map(({ reason }) => caRefusal(reason, exitCode.usage)),
       'this CA cannot issue the certificates of this cluster',
     )
 }

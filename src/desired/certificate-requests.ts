@@ -7,9 +7,10 @@ import { sourceAddresses, sourcesTowards } from '#observe/certificate-addresses.
 import type { ReachedHost } from '#observe/state.ts'
 import { bundleOf, type Certificate } from '#pki/certificate.ts'
 import type { LeafRequest } from '#pki/leaf.ts'
-import { ownClient } from '#pki/own-client.ts'
+import { hostAdminName, ownClient } from '#pki/own-client.ts'
 import { sansOf } from '#pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
+import { hostAdminLeaf } from './admin-certificates.ts'
 import { admittingNames, peerCommonName } from './allowed-names.ts'
 import { memberLeafName } from './certificate-names.ts'
 import { clientSubject } from './client-certificate.ts'
@@ -17,6 +18,7 @@ import { bytesContent, type DesiredFile } from './file.ts'
 import { dialLine } from './local-dial.ts'
 import { admittedAsClients, isServerCaApart, serverChain } from './signed-certificates.ts'
 
+/** Describes a certificate that the cluster needs. It is stored in `pki/` under `name`. */
 export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   name: string
   /** Optional names and addresses. They are left out if the CA does not allow them. */
@@ -25,45 +27,58 @@ export type NamedRequest = Omit<LeafRequest, 'notBefore'> & {
   allowedCns?: readonly string[] | undefined
 }
 
-/** Names the client certificate of `etcdctl` on the hosts. Its user in etcd is root, which has all permissions. */
+/** Names the client certificate of the controller. */
 export const adminName = ownClient
 
+/**
+ * Describes all certificates that the cluster needs: a server and a peer certificate for the member of each reachable
+ * host, admin certificates for this machine and each host, and those of the inventory's clients.
+ */
 export function leafRequests(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): NamedRequest[] {
   const { tls } = cluster
   if (tls.mode === 'off') return []
   const common = { subject: tls.subject, key: tls.key, days: tls.leafDays }
-  const members = memberIdentities(cluster, hosts).flatMap(({ name, cn, names, needed }) => {
+  const members = memberIdentities(cluster, hosts).flatMap(({ name, cn, names: sans, needed }) => {
     return (['server', 'peer'] as const).map((kind) => {
-      // etcd's gateway connects to the client port with the server certificate.
-      const all = [...names, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', names)]
-      // If a signer signs only server certificates, the gateway connects with the peer certificate instead.
-      if (kind === 'peer' && isServerCaApart(cluster, undefined)) all.push(...admittingNames(cluster, 'client', all))
-      const request = { ...common, ...sansOf(all), kind, name }
-      if (kind === 'server') return { ...request, cn, spare: spareNames(all, needed.server) }
+      // If a port admits only certain host names (`…-cert-allowed-hostname`), `admittingNames` adds one of them. The
+      // server certificate needs one for the client port, because etcd's JSON gateway connects there with it.
+      const allSans = [...sans, ...admittingNames(cluster, kind === 'peer' ? 'peer' : 'client', sans)]
+      // If an external CA signs only server certificates, the gateway connects with the peer certificate instead.
+      if (kind === 'peer' && isServerCaApart(cluster, undefined))
+        allSans.push(...admittingNames(cluster, 'client', allSans))
+      const request = { ...common, ...sansOf(allSans), kind, name }
+      if (kind === 'server') return { ...request, cn, spare: optionalNames(allSans, needed.server) }
       const allowedCns = allowedByAll(cluster.nodes, 'peer-cert-allowed-cn')
-      return { ...request, cn: peerCommonName(cluster, cn), spare: spareNames(names, needed.peer), allowedCns }
+      return { ...request, cn: peerCommonName(cluster, cn), spare: optionalNames(sans, needed.peer), allowedCns }
     })
   })
-  const clientNames = sansOf(admittingNames(cluster, 'client', []))
+  const clientSans = sansOf(admittingNames(cluster, 'client', []))
   const clients = Object.entries(tls.clients).map(([name, { cn, days, ...subject }]) => {
     return {
       ...common,
       ...clientSubject(name, cn, { ...tls.subject, ...subject }),
-      ...clientNames,
+      ...clientSans,
       kind: 'client' as const,
       name,
       days: days ?? tls.leafDays,
     }
   })
-  return [...members, { ...common, ...clientNames, kind: 'client', name: adminName, cn: 'root' }, ...clients]
+  // Each host has an admin key of its own, so that it can be revoked when the host leaves.
+  const hostAdmins = cluster.nodes.filter(({ name }) => hosts.has(name)).map(({ name }) => hostAdminName(name))
+  const admins = [adminName, ...hostAdmins].map((name) => {
+    return { ...common, ...clientSans, kind: 'client' as const, name, cn: 'root' }
+  })
+  return [...members, ...admins, ...clients]
 }
 
-function spareNames(names: readonly string[], needed: readonly string[]): string[] {
-  const [all, kept] = [sansOf(names), sansOf(needed)]
-  const stay = new Set([...kept.dnsNames, ...kept.ipAddresses])
-  return [...all.dnsNames, ...all.ipAddresses].filter((name) => !stay.has(name))
+function optionalNames(names: readonly string[], needed: readonly string[]): string[] {
+  const all = sansOf(names)
+  const neededSans = sansOf(needed)
+  const neededSet = new Set([...neededSans.dnsNames, ...neededSans.ipAddresses])
+  return [...all.dnsNames, ...all.ipAddresses].filter((name) => !neededSet.has(name))
 }
 
+/** The names in a member's server and peer certificates. `names` are their SANs, and `name` is their name in `pki/`. */
 interface Identity {
   name: string
   cn: string
@@ -74,29 +89,35 @@ interface Identity {
 
 type MemberKind = 'server' | 'peer'
 
-/** A shared certificate needs all hosts to be reachable: it would be invalid for a member with unknown addresses. */
+/**
+ * Returns one identity for each member, or a single one if the inventory lets all members share their certificates.
+ * That shared one is left out unless all hosts are reachable, as it would lack the addresses of the others.
+ */
 function memberIdentities(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): Identity[] {
-  const each = cluster.nodes.flatMap((node) => {
+  const perMember = cluster.nodes.flatMap((node) => {
     const host = hosts.get(node.name)
     const name = memberLeafName(cluster, node.name)
     if (host === undefined) return []
     const needed = { server: leafNames(cluster, node, host, 'server'), peer: leafNames(cluster, node, host, 'peer') }
     return [{ name, cn: node.name, names: memberNames(cluster, node, host), needed }]
   })
-  if (cluster.tls.certificates === 'each') return each
-  const [first] = each
-  if (first === undefined || each.length < cluster.nodes.length) return []
-  const names = each.flatMap((one) => one.names)
-  const needed = { server: each.flatMap((one) => one.needed.server), peer: each.flatMap((one) => one.needed.peer) }
+  if (cluster.tls.certificates === 'each') return perMember
+  const [first] = perMember
+  if (first === undefined || perMember.length < cluster.nodes.length) return []
+  const names = perMember.flatMap((one) => one.names)
+  const needed = {
+    server: perMember.flatMap((one) => one.needed.server),
+    peer: perMember.flatMap((one) => one.needed.peer),
+  }
   return [{ name: first.name, cn: cluster.name, names: [...new Set(names)], needed }]
 }
 
 /**
  * Returns the names that other members and clients use to connect to a member, and the addresses from which it connects
- * to other members. etcd's own gateway needs none, as it does not check the server's name. For `etcdctl` on the host,
- * see `dialLine`.
+ * to other members. Connections on the host itself, by etcd's gateway or by `etcdctl`, add no name.
  */
 export function neededNames(cluster: Cluster, node: Node, host: Pick<ReachedHost, 'addresses'>): string[] {
+  // During a change of address, `formerly` has the old endpoints, and `named` says that certificates still need them.
   const clients = [node, ...(node.formerly?.named === true ? [node.formerly] : [])].map(({ client }) => client.address)
   return certifiable(cluster, node, [
     ...leafNames(cluster, node, host, 'peer'),
@@ -105,23 +126,25 @@ export function neededNames(cluster: Cluster, node: Node, host: Pick<ReachedHost
   ])
 }
 
-/** The part of `neededNames` for one certificate. A certificate of another tool is kept if it has these names. */
+/**
+ * The part of `neededNames` for one certificate. A certificate that another tool has issued is kept if it has these.
+ */
 export function leafNames(
   cluster: Cluster,
   node: Node,
   host: Pick<ReachedHost, 'addresses'>,
   kind: MemberKind,
 ): string[] {
-  const at = [node, ...(node.formerly?.named === true ? [node.formerly] : [])]
+  const locations = [node, ...(node.formerly?.named === true ? [node.formerly] : [])]
   if (kind === 'server') {
-    const isPlain = (name: string): boolean => node.client.loopback === 'http' && isLoopbackHost(name)
-    const advertised = at.flatMap(({ client }) => client.advertise).filter((name) => !isPlain(name))
+    const isServedWithoutTls = (name: string): boolean => node.client.loopback === 'http' && isLoopbackHost(name)
+    const advertised = locations.flatMap(({ client }) => client.advertise).filter((name) => !isServedWithoutTls(name))
     return certifiable(cluster, node, [...advertised, ...node.sans, ...cluster.tls.sans])
   }
   const others = cluster.nodes.filter(({ name }) => name !== node.name)
   const peers = others.flatMap((other) => [other, other.formerly ?? []].flat().map(({ peer }) => peer.address))
   return certifiable(cluster, node, [
-    ...at.map(({ peer }) => peer.address),
+    ...locations.map(({ peer }) => peer.address),
     ...sourcesTowards(host, peers),
     ...node.sans,
   ])
@@ -144,7 +167,10 @@ function memberNames(cluster: Cluster, node: Node, host: ReachedHost): string[] 
   return certifiable(cluster, node, names)
 }
 
-/** With `tls.ipAddresses: false`, a certificate contains only those addresses that the inventory names for it. */
+/**
+ * Drops duplicates and wildcard addresses. With `tls.ipAddresses: false`, also drops the IP addresses that the
+ * inventory does not list in `sans` or `advertise`.
+ */
 function certifiable({ tls }: Cluster, node: Node, names: readonly string[]): string[] {
   const isKept = (name: string): boolean =>
     tls.ipAddresses !== false ||
@@ -158,26 +184,32 @@ function endpointNames({ peer, client }: Endpoints): string[] {
 }
 
 /**
- * Returns addresses that a certificate can contain but need not. So no certificate is reissued for an address that
- * moves between hosts. The addresses of the inventory are excluded: if two members swap theirs, neither may keep a
- * certificate for the other.
+ * Returns the addresses that a certificate may contain or lack, so that no certificate is reissued for a floating
+ * address that moves between hosts. The addresses of the inventory are excluded: if two members swap theirs, neither
+ * may keep a certificate for the other.
  */
 export function unsettledAddresses(cluster: Cluster, hosts: ReadonlyMap<string, ReachedHost>): string[] {
-  const settled = new Set(cluster.nodes.flatMap((node) => [node, node.formerly ?? []].flat().flatMap(endpointNames)))
+  const declared = new Set(cluster.nodes.flatMap((node) => [node, node.formerly ?? []].flat().flatMap(endpointNames)))
   return [...hosts.values()]
     .flatMap(({ addresses }) => addresses.map(({ address }) => address))
-    .filter((address) => !settled.has(address))
+    .filter((address) => !declared.has(address))
 }
 
 /** Files that are installed together. */
 export interface CertificateGroup {
   what: string
   files: DesiredFile[]
-  /** The revision of `pki/` that issued the certificate. A group of only CAs and revocation lists has none. */
+  /**
+   * When the certificate was issued, as a revision of `pki/`, which rises with each change there. A group without a
+   * certificate has none.
+   */
   issue?: number
 }
 
-/** Returns a member's files from `pki/`, in groups to install together. Certificates in `due` get placeholders. */
+/**
+ * Returns a member's files from `pki/`, in groups to install together. Certificates that have yet to be issued (`due`)
+ * get a placeholder as their content.
+ */
 export function certificateFiles(
   cluster: Cluster,
   node: Node,
@@ -185,80 +217,97 @@ export function certificateFiles(
   due: readonly Pick<NamedRequest, 'kind' | 'name'>[],
 ): CertificateGroup[] {
   if (cluster.tls.mode === 'off') return []
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const { user, group, adminGroup } = cluster.service
-  const shared = { mode: 0o640, owner: 'root', group }
-  const admins = { mode: 0o640, owner: 'root', group: adminGroup }
+  const groupReadable = { mode: 0o640, owner: 'root', group }
+  const adminReadable = { mode: 0o640, owner: 'root', group: adminGroup }
   const trust = trustBundles(store)
   const leaf = (name: string, kind: NamedRequest['kind']): StoredLeaf | undefined =>
     due.some((each) => each.name === name && each.kind === kind) ? undefined : store?.leaf(name, kind)
-  const servers = store === undefined ? trust.client : Buffer.from(bundleOf(store.trust().server))
-  const crl = store?.crl() ?? standIn('revocation list')
+  const serverCas = store === undefined ? trust.client : Buffer.from(bundleOf(store.trust().server))
   const name = memberLeafName(cluster, node.name)
-  const members = { mode: 0o600, owner: user, group }
-  const dialed = dialLine(node, leaf(name, 'server')?.certificate)
-  const admin = pair('admin certificate', leaf(adminName, 'client'), [at.adminCert, at.adminKey], [admins, admins])
+  const etcdOnly = { mode: 0o600, owner: user, group }
+  // A comment at the top of etcdctl's CA bundle tells the scripts on the host at which name to reach the member.
+  const dialComment = dialLine(node, leaf(name, 'server')?.certificate)
+  const isAdminDue = due.some((each) => each.name === hostAdminName(node.name))
+  const adminLeaf = isAdminDue || store === undefined ? undefined : hostAdminLeaf(store, node.name)
+  const admin = keyPairFiles(
+    'admin certificate',
+    adminLeaf,
+    [layout.adminCert, layout.adminKey],
+    [adminReadable, adminReadable],
+  )
   return [
     {
       what: 'CA bundles and revocation lists',
       files: [
-        certificate(at.clientCa, trust.client, shared),
-        certificate(at.peerCa, trust.peer, shared),
-        certificate(at.clientCrl, crl, shared),
-        certificate(at.peerCrl, crl, shared),
+        certificateFile(layout.clientCa, trust.client, groupReadable),
+        certificateFile(layout.peerCa, trust.peer, groupReadable),
+        ...revocationListFiles(cluster, store),
       ],
     },
-    pair(
+    keyPairFiles(
       'server certificate',
       leaf(name, 'server'),
-      [at.serverCert, at.serverKey],
-      [shared, members],
+      [layout.serverCert, layout.serverKey],
+      [groupReadable, etcdOnly],
       serverChain(store, leaf(name, 'server')),
     ),
-    pair('peer certificate', leaf(name, 'peer'), [at.peerCert, at.peerKey], [shared, members]),
+    keyPairFiles('peer certificate', leaf(name, 'peer'), [layout.peerCert, layout.peerKey], [groupReadable, etcdOnly]),
     {
       ...admin,
-      files: [certificate(at.adminCa, Buffer.concat([Buffer.from(dialed), servers]), admins), ...admin.files],
+      files: [
+        certificateFile(layout.adminCa, Buffer.concat([Buffer.from(dialComment), serverCas]), adminReadable),
+        ...admin.files,
+      ],
     },
   ]
 }
 
+export function revocationListFiles(cluster: Cluster, store: PkiStore | undefined): DesiredFile[] {
+  const { clientCrl, peerCrl } = layoutOf(cluster)
+  const crl = store?.crl() ?? placeholder('revocation list')
+  const rights = { mode: 0o640, owner: 'root', group: cluster.service.group }
+  return [clientCrl, peerCrl].map((path) => certificateFile(path, crl, rights))
+}
+
 function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {
-  if (store === undefined) return { client: standIn('CA bundle'), peer: standIn('CA bundle') }
+  if (store === undefined) return { client: placeholder('CA bundle'), peer: placeholder('CA bundle') }
   return { client: Buffer.from(bundleOf(admittedAsClients(store))), peer: Buffer.from(bundleOf(store.trust().peer)) }
 }
 
-/** The bundles whose checksum a member's process has in `DEPLOYED_TRUST`. */
-export function trustTexts(store: PkiStore | undefined): string[] {
+/** Returns the CA bundles that etcd reads at its start. Their checksum is in the variable `DEPLOYED_TRUST`. */
+export function trustBundleTexts(store: PkiStore | undefined): string[] {
   return Object.values(trustBundles(store)).map((bundle) => Buffer.from(bundle).toString())
 }
 
 type Rights = Pick<DesiredFile, 'mode' | 'owner' | 'group'>
 
-function pair(
+/** Returns the files of a certificate and its key, with placeholders if it is not issued yet. */
+function keyPairFiles(
   what: string,
   leaf: StoredLeaf | undefined,
   [certPath, keyPath]: [string, string],
   [certRights, keyRights]: [Rights, Rights],
   chain: readonly Certificate[] = [],
 ): CertificateGroup {
-  const cert = leaf === undefined ? standIn(what) : Buffer.from(bundleOf([leaf.certificate, ...chain]))
-  const key = leaf === undefined ? standIn(what) : Buffer.from(leaf.key.reveal())
+  const cert = leaf === undefined ? placeholder(what) : Buffer.from(bundleOf([leaf.certificate, ...chain]))
+  const key = leaf === undefined ? placeholder(what) : Buffer.from(leaf.key.reveal())
   return {
     what,
-    // Certificates that are not issued yet will all be issued together.
+    // Certificates that are not issued yet will all be issued together, so they share the number 0.
     issue: leaf?.revision ?? 0,
     files: [
-      certificate(certPath, cert, certRights),
+      certificateFile(certPath, cert, certRights),
       { path: keyPath, ...keyRights, shows: 'secret', content: bytesContent(key) },
     ],
   }
 }
 
-function certificate(path: string, bytes: Uint8Array, rights: Rights): DesiredFile {
+function certificateFile(path: string, bytes: Uint8Array, rights: Rights): DesiredFile {
   return { path, ...rights, shows: 'certificate', content: bytesContent(bytes) }
 }
 
-function standIn(what: string): Uint8Array {
+function placeholder(what: string): Uint8Array {
   return Buffer.from(`${what} that up will make`)
 }

@@ -3,37 +3,45 @@ import { suggest } from '#base/suggest.ts'
 import type { Cluster, Subject } from '#inventory/model.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { IssueTimes, LeafRequest } from '#pki/leaf.ts'
-import { ownClient } from '#pki/own-client.ts'
+import { isAdminName } from '#pki/own-client.ts'
 import { sansOf } from '#pki/sans.ts'
 import { admittingNames } from './allowed-names.ts'
 
-/** Options for a client certificate. Missing ones keep their current value. */
-export interface ClientWishes {
+/**
+ * The command-line options for a client certificate. Missing ones keep their current value. `cn: false` leaves out the
+ * common name.
+ */
+export interface ClientCertificateFlags {
   cn?: string | false
   org?: string
   san?: readonly string[]
   days?: number
 }
 
-/** Describes a client's next certificate. The inventory overrides the options, and those the previous certificate. */
+/**
+ * Describes a client's next certificate. The inventory takes precedence over the options, and the options over the
+ * previous certificate.
+ */
 export function clientRequest(
   cluster: Pick<Cluster, 'tls'> & Partial<Pick<Cluster, 'nodes'>>,
   name: string,
-  wishes: ClientWishes,
+  wishes: ClientCertificateFlags,
   { before, ...times }: { before: Certificate | undefined } & IssueTimes,
 ): LeafRequest & { name: string } {
   refuseReserved(name)
   const { tls, nodes = [] } = cluster
-  const admitted = (names: readonly string[]) => sansOf([...names, ...admittingNames({ nodes }, 'client', names)])
+  // If members restrict the host names of clients, add one that they allow.
+  const sansWithAllowedName = (names: readonly string[]) =>
+    sansOf([...names, ...admittingNames({ nodes }, 'client', names)])
   const common = { kind: 'client', name, key: tls.key, ...times } as const
-  const named = Object.hasOwn(tls.clients, name) ? tls.clients[name] : undefined
-  if (named !== undefined) {
+  const declared = Object.hasOwn(tls.clients, name) ? tls.clients[name] : undefined
+  if (declared !== undefined) {
     refuseOtherThanInventory(name, wishes)
-    const { cn, days, ...subject } = named
+    const { cn, days, ...subject } = declared
     return {
       ...common,
       ...clientSubject(name, cn, { ...tls.subject, ...subject }),
-      ...admitted([]),
+      ...sansWithAllowedName([]),
       days: wishes.days ?? days ?? tls.leafDays,
     }
   }
@@ -46,7 +54,7 @@ export function clientRequest(
       ...subject,
       ...(wishes.org !== undefined && { organization: wishes.org }),
     }),
-    ...admitted(wishes.san ?? sansBefore),
+    ...sansWithAllowedName(wishes.san ?? sansBefore),
     days: wishes.days ?? tls.leafDays,
   }
 }
@@ -60,15 +68,18 @@ export function clientSubject(name: string, cn: string | false, subject: Subject
 }
 
 export function refuseReserved(name: string): void {
-  if (name !== ownClient) return
+  if (!isAdminName(name)) return
   throw usageError(
-    `${ownClient} is the certificate of etcdctl on the hosts: it is not available to clients`,
-    `${suggest`rotate-certs --only client`} renews it on the hosts.`,
+    `${name} is a certificate of etcd's administrator: it is not available to clients`,
+    `${suggest`rotate-certs --only client`} renews it.`,
   )
 }
 
-/** The next `up` would replace a certificate that differs from the inventory. */
-function refuseOtherThanInventory(name: string, { cn, org, san }: ClientWishes): void {
+/**
+ * Refuses options for a client that the inventory defines, because the next `up` would replace the resulting
+ * certificate.
+ */
+function refuseOtherThanInventory(name: string, { cn, org, san }: ClientCertificateFlags): void {
   if (cn === undefined && org === undefined && san === undefined) return
   throw usageError(
     `the inventory defines the certificate of ${name}`,
@@ -76,5 +87,5 @@ function refuseOtherThanInventory(name: string, { cn, org, san }: ClientWishes):
   )
 }
 
-/** The client whose certificate `monitoring` issues. */
+/** Up to etcd-deploy 1.4.0, the command `monitoring` issued a client certificate with this name. */
 export const prometheusName = 'prometheus'

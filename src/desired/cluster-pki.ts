@@ -5,290 +5,198 @@ import { task } from '#engine/task.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
-import { keepHandedOut } from '#pki/certificate-at-client.ts'
-import type { Certificate } from '#pki/certificate.ts'
+import { recordCertificateAtClient } from '#pki/certificate-at-client.ts'
 import { library } from '#pki/encoding/x509.ts'
 import type { IssueTimes } from '#pki/leaf.ts'
-import { isInLastThird, reissueReasons } from '#pki/reissue.ts'
+import { isUsersClient } from '#pki/own-client.ts'
+import { isInLastThird } from '#pki/reissue.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import { differsFromChain, differsFromSigner } from '#pki/signer/differs.ts'
-import { isSignerOf } from '#pki/signer/issuing-ca.ts'
-import { labelOf } from '#pki/signer/request.ts'
 import type { PeerNameStage } from '#pki/state.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
-import type { StoredState } from '#state/state.ts'
-import { allowedRequest, refuseForbidden } from './ca-limits.ts'
-import { adminName, leafRequests, unsettledAddresses, type NamedRequest } from './certificate-requests.ts'
-import type { Formation, Remembered } from './formation.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
+import { refuseForbidden } from './ca-limits.ts'
+import { leafRequests, type NamedRequest } from './certificate-requests.ts'
+import { DueCertificates, type ClusterPkiOptions } from './due-certificates.ts'
+import type { BootstrapState, ClusterIdAndToken } from './formation.ts'
 import { hostsClockMs, issueTimes, refuseClockBefore, refuseWrongClock } from './issue-times.ts'
 import { listedRevocations } from './listed-revocations.ts'
 import { refuseUnsignable } from './lost-ca-key.ts'
-import { needsPeerName, withPeerName } from './peer-port.ts'
-import { asksFor, isListExpiring, isListOld, isOld, isTooShort, type Renewal } from './renewal.ts'
-import { isClientRevoked } from './revoked-clients.ts'
-import { asRequested, fitOf, isSignedElsewhere, lacksNeeded, narrowedRequest } from './signed-certificates.ts'
-import type { CaTarget, StageTarget } from './state.ts'
+import { needsPeerName } from './peer-port.ts'
+import { isListExpiring, isListOld, isTooShort } from './renewal.ts'
+import { isSignedElsewhere } from './signed-certificates.ts'
+import { unwantedKeys } from './unused-keys.ts'
 
-export interface PkiOptions {
-  cluster: Cluster
-  emit: Emit
-  state: StoredState
-  renewal?: Renewal
-  /** Also renews old certificates, if the cluster needs no repair. */
-  renewsOld?: true
-  caChange?: CaChange
-  /** The only members that get certificates in this run. */
-  on?: ReadonlySet<string> | undefined
-  /** Replaces revoked certificates of members, with which they could not connect to the others after a restart. */
-  replacesRevoked?: boolean
-  /** If the run bootstraps a cluster, it is a new empty one, not a restored one. */
-  isFirstUp?: boolean
-  /**
-   * A recovery requests only the certificates that members need, because the signer may itself depend on this cluster.
-   */
-  isRecovery?: boolean
-}
-
-/** Changes the CAs in `pki/`, stage by stage. */
-export interface CaChange {
-  /** Returns the target at which `pki/` is now. */
-  targetOf(store: PkiStore): CaTarget
-  /** Stores the target of a stage in `pki/`, before the stage changes any host. */
-  moveTo(store: PkiStore, target: StageTarget | undefined, emit: Emit): Promise<void>
-}
-
-/** The certificates of one cluster in `pki/`: finds out which ones are missing or outdated, and issues them. */
+/**
+ * Manages `pki/`, the directory with the CA and the certificates of one cluster, during a run: issues certificates, and
+ * keeps the revocation list ("the list") current. `write` does the work, and `toBeMade` previews it.
+ *
+ * A certificate is needed if it is missing, wrong or to be renewed. The due ones are those, and the ones that still
+ * work but whose key another machine has. A signer is an external CA (`tls.signer`) that signs instead of our own.
+ */
 export class ClusterPki {
-  readonly #options: PkiOptions
+  readonly #options: ClusterPkiOptions
   readonly #cluster: Cluster
+  /** Decides which certificates are needed and due. */
+  readonly certificates: DueCertificates
   #store: Promise<PkiStore | undefined> | undefined
-  /** Serial numbers of the certificates that existed when the run began. */
-  #before: ReadonlySet<string> | undefined
-  /** Expiry of the revocation list when the run began. */
-  #listBefore: number | undefined
+  #listExpiryAtStart: number | undefined
   /** A member was not healthy when the run began. */
   #isRepair: boolean | undefined
-  /** Decided by the first reading, so that restarts and repairs during the run do not change it. */
-  #renewsOld: boolean | undefined
 
-  constructor(options: PkiOptions) {
+  constructor(options: ClusterPkiOptions) {
     this.#options = options
     this.#cluster = options.cluster
+    this.certificates = new DueCertificates(options)
   }
 
+  /** Opens `pki/`, and notes its state before the run. Returns undefined if it does not exist yet. */
   async open(): Promise<PkiStore | undefined> {
     this.#store ??= this.#options.state.openPkiToSign()
     const store = await this.#store
-    // Load the library early, while the hosts are being read, if there will be new certificates.
+    // The X.509 library is slow to load, so start that now if new certificates are certain: for a new `pki/`, or for a
+    // renewal that does not depend on their expiry.
     const { renewal } = this.#options
-    const issues = store === undefined || (renewal !== undefined && renewal.withinDays === undefined)
-    if (issues) void library().catch(() => {})
-    this.#before ??= new Set(store?.issued.map(({ serial }) => serial))
-    this.#listBefore ??= store?.crlNextUpdate.getTime()
+    const willIssue = store === undefined || (renewal !== undefined && renewal.withinDays === undefined)
+    if (willIssue) void library().catch(() => {})
+    this.certificates.begin(store)
+    this.#listExpiryAtStart ??= store?.crlNextUpdate.getTime()
     return store
-  }
-
-  /** Returns the certificates that are missing, have expired, or do not match the inventory or the current stage. */
-  due(store: PkiStore, observed: ObservedState, cluster = this.#cluster): NamedRequest[] {
-    const { renewal, replacesRevoked } = this.#options
-    const hosts = new Map(reachedHosts(observed))
-    const mayName = new Set(unsettledAddresses(cluster, hosts))
-    const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-    const requests = requestsOf(cluster, store, observed)
-    const about = { before: this.#before ?? new Set<string>(), store, now }
-    this.#renewsOld ??= this.#options.renewsOld === true && !needsRepair(cluster, observed)
-    if (renewal?.lastThird === true)
-      return requests.flatMap((request) => {
-        const leaf = store.leaf(request.name, request.kind)
-        if (isClientRevoked(store, request)) return []
-        // Issue missing certificates of members and of the admin. Those of new clients are left to `up`.
-        if (leaf === undefined)
-          return store.canSign(request.kind) && (request.kind !== 'client' || request.name === adminName)
-            ? [request]
-            : []
-        if (store.signing.isByHand && isSignedElsewhere(store, request))
-          return store.hasAnswer(request) ? [request] : []
-        if (!asksFor(renewal, { ...leaf, days: request.days }, about)) return []
-        const before = asRequested(leaf)
-        const ca = store.ca(store.generation, request.kind)
-        const isEdited = leaf.adopted !== true && reissueReasons(before, { ...request, ca, mayName }).length > 0
-        return [isEdited ? asBefore(request, before.certificate) : request]
-      })
-    return requests.filter((request) => {
-      const generation = store.generationFor(request)
-      const ca = store.ca(generation, request.kind)
-      if (isClientRevoked(store, request)) return false
-      const leaf = store.leaf(request.name, request.kind)
-      const isSigned = isSignedElsewhere(store, request)
-      if (isSigned && this.#sparesSigner(store, request)) return false
-      if (leaf === undefined) return store.canSign(request.kind, generation)
-      // The members of an adopted cluster keep their certificates until the next rotation.
-      const isWrong = isSigned
-        ? this.#replacesSigned(store, request, fitOf(leaf, request, { ca, mayName }), areAllHealthy(cluster, observed))
-        : leaf.adopted === true
-          ? lacksNeeded(leaf.certificate, request)
-          : reissueReasons(leaf, { ...request, ca, mayName }).length > 0
-      if (isWrong) return store.canSign(request.kind, generation)
-      if (replacesRevoked === true && store.isRevoked(leaf.serial)) return true
-      // A CA that has expired or lost its key cannot replace an expired certificate. Only `rotate-certs --ca` helps then.
-      if (leaf.certificate.notAfter <= now && ca.notAfter > now)
-        return store.canSign(request.kind, generation) || renewal !== undefined
-      // A nightly job renews what it can, and does not wait for a person.
-      if (isSigned && store.signing.isByHand && renewal?.withinDays !== undefined) return false
-      if (renewal !== undefined) return asksFor(renewal, { ...leaf, days: request.days }, about)
-      const isFromBefore = this.#before?.has(leaf.serial) !== false
-      return (
-        isFromBefore &&
-        ca.notAfter > now &&
-        this.#mayRenew(store, request) &&
-        isOld({ ...leaf, days: request.days }, store, now)
-      )
-    })
-  }
-
-  /** Whether `up` renews this certificate if it is old. It never waits for a person to sign one that still works. */
-  #mayRenew(store: PkiStore, request: NamedRequest): boolean {
-    const { name, kind } = request
-    const { on } = this.#options
-    if (this.#renewsOld !== true || (on !== undefined && (kind === 'client' || !on.has(name)))) return false
-    if (!isSignedElsewhere(store, request)) return true
-    const { signer, isByHand } = store.signing
-    return !isByHand && signer?.unusable === undefined && isSignerOf(signer, store.ca(store.generation, kind))
-  }
-
-  /** Certificates of a signer that work, but differ from the inventory, and that this run does not replace. */
-  outdated(store: PkiStore | undefined, observed: ObservedState): NamedRequest[] {
-    const ca = store?.signerCa()?.certificate
-    if (store === undefined || ca === undefined) return []
-    const mayName = new Set(unsettledAddresses(this.#cluster, new Map(reachedHosts(observed))))
-    const due = this.due(store, observed).map(labelOf)
-    return requestsOf(this.#cluster, store, observed).filter((request) => {
-      const leaf = isSignedElsewhere(store, request) ? store.leaf(request.name, request.kind) : undefined
-      if (leaf === undefined || isClientRevoked(store, request) || due.includes(labelOf(request))) return false
-      return fitOf(leaf, request, { ca, mayName }) === 'outdated'
-    })
-  }
-
-  /**
-   * Returns true if the signer must not be asked for this certificate. A recovery needs no client certificates, and a
-   * rotation cannot ask the previous signer, as the inventory no longer names it.
-   */
-  #sparesSigner(store: PkiStore, { name, kind }: NamedRequest): boolean {
-    const { isRecovery, caChange } = this.#options
-    const isClient = kind === 'client' && name !== adminName
-    if (isRecovery === true && isClient) return true
-    const isLeft = caChange !== undefined && !isSignerOf(store.signing.signer, store.ca(store.generation, kind))
-    return isLeft && (isClient || store.leaf(name, kind) !== undefined)
-  }
-
-  /**
-   * Whether to replace a signer's certificate. One that still works is kept if a new one would make the run wait for a
-   * person, or delay a repair.
-   */
-  #replacesSigned(store: PkiStore, request: NamedRequest, fit: ReturnType<typeof fitOf>, isHealthy: boolean): boolean {
-    const { isRecovery, caChange } = this.#options
-    if (fit === 'unusable') return true
-    if (isRecovery === true || caChange !== undefined) return false
-    return store.signing.isByHand
-      ? store.hasAnswer(request)
-      : fit === 'outdated' && isHealthy && isSignerOf(store.signing.signer, store.ca(store.generation, request.kind))
   }
 
   /** Gets the due certificates from a signer early, so that an operation does not fail or pause for them halfway. */
   async signAhead(store: PkiStore, observed: ObservedState): Promise<void> {
     if ((await this.withSigner(store, observed)).signerCa() === undefined) return
-    const due = this.due(store, observed).filter((request) => isSignedElsewhere(store, request))
+    const due = this.certificates.needed(store, observed).filter((request) => isSignedElsewhere(store, request))
     if (due.length === 0) return
     const times = issueTimes(observed, Date.now(), shortest(due))
     await this.#task(signing, () => store.signAhead(due.map((request) => ({ ...request, ...times }))))
   }
 
   /**
-   * Replaces a CA that has signed nothing and differs from `tls.signer`, which needs no rotation. This happens after a
-   * wrong first attempt, and in a cluster without TLS.
+   * Returns the store after replacing a CA that differs from `tls.signer` but has signed nothing yet, and so needs no
+   * rotation. Such a CA is left by a first attempt with a wrong signer, or by a cluster that had no TLS.
    */
   async withSigner(store: PkiStore, observed: ObservedState): Promise<PkiStore> {
     const { mode, key, subject, caYears: years, leafDays } = this.#cluster.tls
-    const isFree = mode !== 'off' && this.#options.caChange === undefined && !store.isUsed
-    if (!isFree || store.next !== undefined || !(differsFromSigner(store) || differsFromChain(store))) return store
+    const isReplaceable = mode !== 'off' && this.#options.caChange === undefined && !store.isUsed
+    // `store.next` is set during a rotation of the CA.
+    if (!isReplaceable || store.next !== undefined || !(differsFromSigner(store) || differsFromChain(store)))
+      return store
     const { notBefore } = issueTimes(observed, Date.now(), leafDays)
     await store.replaceUnusedCa({ from: 'new', key, subject, years, notBefore })
     return store
   }
 
-  /** Like `due`, but refuses certificates that members would reject, before any is issued. */
-  async #issuable(store: PkiStore, observed: ObservedState, cluster = this.#cluster): Promise<NamedRequest[]> {
+  /** Returns the needed certificates. Throws if they cannot be signed, or if the members would reject them. */
+  issuable(store: PkiStore, observed: ObservedState, cluster = this.#cluster): NamedRequest[] {
     refuseUnsignable(cluster, store, observed, this.#options.on)
-    const due = this.due(store, observed, cluster)
-    refuseForbidden(due, (kind) => store.ca(store.generation, kind))
-    if (due.length > 0) {
-      refuseWrongClock(observed, shortest(due))
-      for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
-    }
-    return due
+    const needed = this.certificates.needed(store, observed, cluster)
+    refuseRejected(store, needed, observed)
+    return needed
   }
 
-  /** A renewal of all members also renews the revocation list, as it expires at the same time. Only once in a run. */
+  /** Whether the run ends with the revocation of certificates that no member uses. */
+  hasUnusedKeys(store: PkiStore, observed: ObservedState): boolean {
+    const { unused } = unwantedKeys(this.#cluster, store, observed)
+    return this.#options.on === undefined && store.canSignCrl && unused.length > 0
+  }
+
+  /** Whether the run must sign a new revocation list: `tls.revoked` has new serials, or the list is to be renewed. */
   listIsDue(store: PkiStore): boolean {
     return listedRevocations(this.#cluster, store).length > 0 || this.#renewsList(store)
   }
 
+  /** Whether this run renews the list. A renewal of all certificates includes it, as it expires at the same time. */
   #renewsList(store: PkiStore): boolean {
-    const { renewal, on } = this.#options
-    if (this.#listBefore !== store.crlNextUpdate.getTime()) return false
+    const { renewal, on: selectedNodes } = this.#options
+    // This run has signed a new list already.
+    if (this.#listExpiryAtStart !== store.crlNextUpdate.getTime()) return false
     if (renewal !== undefined) return isListExpiring(renewal, store, this.#cluster)
     return (
-      this.#renewsOld === true &&
-      on === undefined &&
+      this.certificates.renewsOld &&
+      selectedNodes === undefined &&
       this.#cluster.tls.mode !== 'off' &&
       isListOld(store, this.#cluster)
     )
   }
 
-  /** A new cluster with roles admits only members at its peer port. A restore keeps the choice stored in `pki/`. */
-  peerName(store: PkiStore | undefined, formation: Pick<Formation, 'kind'>): PeerNameStage | undefined {
+  /**
+   * etcd applies no roles at its peer port, so a client with a certificate of our CA could bypass them there. To
+   * prevent that, peer certificates get a reserved common name (`issued`), and the port admits only that name
+   * (`required`). A new cluster with roles starts at `required`. Any other, also a restored one, keeps the stage that
+   * `pki/` has.
+   */
+  peerName(store: PkiStore | undefined, formation: Pick<BootstrapState, 'kind'>): PeerNameStage | undefined {
     const isNew = formation.kind === 'bootstrap' && (store === undefined || this.#options.isFirstUp === true)
-    const isolates = isNew && this.#cluster.auth !== undefined && needsPeerName(this.#cluster, store)
-    return isolates ? 'required' : store?.peerName
+    const admitsOnlyMembers = isNew && this.#cluster.auth !== undefined && needsPeerName(this.#cluster, store)
+    return admitsOnlyMembers ? 'required' : store?.peerName
   }
 
   /** Describes what `write` would create. */
   async toBeMade(store: PkiStore | undefined, observed: ObservedState): Promise<string[]> {
-    const due =
-      store === undefined
-        ? leafRequests(this.#cluster, new Map(reachedHosts(observed)))
-        : await this.#issuable(store, observed)
-    const revokes = listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]
-    const list = store !== undefined && revokes.length === 0 && this.#renewsList(store) ? [renewingList] : revokes
-    return [...(store === undefined ? [makingCa] : []), ...(due.length === 0 ? [] : [issuing(due)]), ...list]
+    if (store === undefined) {
+      const all = leafRequests(this.#cluster, new Map(reachedHosts(observed)))
+      return [
+        makingCa,
+        ...(all.length === 0 ? [] : [issuing(all)]),
+        ...(listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]),
+      ]
+    }
+    this.issuable(store, observed)
+    const due = this.certificates.due(store, observed)
+    const replaces = due.some((each) => !isUsersClient(each) && store.leaf(each.name, each.kind) !== undefined)
+    const revokesAtEnd = (replaces && this.#options.on === undefined) || this.hasUnusedKeys(store, observed)
+    const revocationTasks = listedRevocations(this.#cluster, store).length === 0 ? [] : [revoking]
+    const listTasks = revocationTasks.length === 0 && this.#renewsList(store) ? [renewingList] : revocationTasks
+    return [...(due.length === 0 ? [] : [issuing(due)]), ...listTasks, ...(revokesAtEnd ? [revokingUnused] : [])]
   }
 
-  /** Writes the CA, the certificates and the ID of a formed cluster to `pki/`, before any host changes. */
+  /**
+   * Writes the CA, the certificates and the ID of a bootstrapped cluster to `pki/`, before any host changes. `opened`
+   * is the result of `open`. `formation` says whether the cluster must be bootstrapped, or exists already (`formed`).
+   */
   async write(
     opened: PkiStore | undefined,
     observed: ObservedState,
-    formation: Formation,
+    formation: BootstrapState,
     cluster = this.#cluster,
   ): Promise<PkiStore> {
     const { leafDays, mode } = this.#cluster.tls
     if (opened === undefined && mode !== 'off') refuseWrongClock(observed, leafDays)
-    // The ID of a new cluster is recorded only after its members have started.
-    if (opened !== undefined && formation.kind === 'bootstrap') refuseUnwritable(opened.folder, 'the ID of the cluster')
+    // The ID of a new cluster is recorded only after its members have started, so check now that this will work.
+    if (opened !== undefined && formation.kind === 'bootstrap')
+      refuseUnwritablePki(opened.folder, 'the ID of the cluster')
     const store = opened ?? (await this.#task(makingCa, () => this.#create(issueTimes(observed, Date.now(), leafDays))))
     this.#store = Promise.resolve(await this.withSigner(store, observed))
     const peerName = this.peerName(opened, formation)
     if (peerName !== undefined) await store.setPeerName(peerName)
-    const due = await this.#issuable(store, observed, cluster)
+    const needed = this.issuable(store, observed, cluster)
+    const leftBehind = this.certificates.leftBehind(store, observed, cluster)
+    // A removed or replaced host may still have valid keys. Record their certificates as left behind, so that later
+    // commands know that they must be replaced. That is unnecessary for a new cluster after `down` has cleaned up all
+    // hosts of the previous one: `ended`, the list of its members that may still run, is then empty.
+    const areFormerHostsClean =
+      formation.kind === 'bootstrap' && this.#options.isRecovery !== true && store.records.ended.length === 0
+    if (!areFormerHostsClean && leftBehind.length > 0) await store.records.rememberLeftBehind(leftBehind)
     this.#isRepair ??= formation.kind === 'formed' && !areAllHealthy(cluster, observed)
-    if (due.length > 0 && !(await this.#postponesClients(store, due))) {
+    const due = await this.#withoutPostponed(store, observed, {
+      needed,
+      due: this.certificates.due(store, observed, cluster),
+    })
+    if (due.length > 0) {
       const times = issueTimes(observed, Date.now(), shortest(due))
-      const copies = this.#keepCopies(store, due, new Date(hostsClockMs(observed, Date.now(), leafDays)))
+      const stillAtClients = this.#recordCopiesAtClients(
+        store,
+        due,
+        new Date(hostsClockMs(observed, Date.now(), leafDays)),
+      )
       await this.#task(issuing(due), () => store.issue(due.map((request) => ({ ...request, ...times }))))
-      for (const copy of copies) warnOfCopy(this.#options.emit, copy)
+      for (const leaf of stillAtClients) warnOfUndelivered(this.#options.emit, leaf)
     }
-    const listed = listedRevocations(this.#cluster, store)
-    if (listed.length > 0) await this.#task(revoking, () => store.revoke(listed, crlTimes(this.#cluster, new Date())))
+    const toRevoke = listedRevocations(this.#cluster, store)
+    if (toRevoke.length > 0)
+      await this.#task(revoking, () => store.revoke(toRevoke, crlTimes(this.#cluster, new Date())))
     if (opened !== undefined && this.listIsDue(store))
       await this.#task(renewingList, () => store.renewCrl(crlTimes(this.#cluster, new Date())))
     const unremembered = this.unremembered(store, observed, formation)
@@ -297,45 +205,65 @@ export class ClusterPki {
   }
 
   /**
-   * Records the certificates that clients without `deliver` still have after a renewal, so that `status` reports their
-   * expiry. This comes before the renewal, because a run that is killed after it could not tell them any more.
+   * Unless the inventory sets `deliver` for a client, the user must copy a renewed certificate to it, and it keeps
+   * using the old one until then. Records and returns these old certificates, so that `status` reports their expiry.
+   * Runs before the renewal: if the run were killed after it, no later run could tell which ones they were.
    */
-  #keepCopies(store: PkiStore, due: readonly NamedRequest[], now: Date): StoredLeaf[] {
+  #recordCopiesAtClients(store: PkiStore, due: readonly NamedRequest[], now: Date): StoredLeaf[] {
     const { deliveries = [] } = this.#cluster
     return due.flatMap(({ name, kind, days }) => {
-      const isByHand = kind === 'client' && name !== adminName && !deliveries.some(({ client }) => client === name)
-      const leaf = isByHand ? store.leaf(name, kind) : undefined
+      const isCopiedByUser = isUsersClient({ name, kind }) && !deliveries.some(({ client }) => client === name)
+      const leaf = isCopiedByUser ? store.leaf(name, kind) : undefined
       if (leaf === undefined) return []
       const isRenewal =
         this.#options.renewal !== undefined ||
         isInLastThird(leaf.certificate, now) ||
         isTooShort({ ...leaf, days }, store)
       if (!isRenewal) return []
-      refuseUnwritable(store.folder, 'certificates')
-      return [keepHandedOut(store, leaf)]
+      refuseUnwritablePki(store.folder, 'certificates')
+      return [recordCertificateAtClient(store, leaf)]
     })
   }
 
-  /** Members that are down must not wait for a passphrase or a CA key that only the certificates of clients need. */
-  async #postponesClients(store: PkiStore, due: readonly NamedRequest[]): Promise<boolean> {
+  /**
+   * Returns the certificates to issue now. Those that are due but not needed can always wait, and during a repair those
+   * of clients can too. If all can wait and signing fails, for example for lack of a passphrase, this prints a warning
+   * and returns none, so that the run continues.
+   */
+  async #withoutPostponed(
+    store: PkiStore,
+    observed: ObservedState,
+    { needed, due }: { needed: NamedRequest[]; due: NamedRequest[] },
+  ): Promise<NamedRequest[]> {
     const { renewal, caChange, emit } = this.#options
-    const areClients = due.every(({ kind, name }) => kind === 'client' && name !== adminName)
-    if (this.#isRepair !== true || !areClients || renewal !== undefined || caChange !== undefined) return false
+    const clientsCanWait = this.#isRepair === true && renewal === undefined && caChange === undefined
+    const canWait = needed.every((request) => clientsCanWait && isUsersClient(request))
+    if (due.length === 0 || !canWait) return due
     try {
-      refuseUnwritable(store.folder, 'certificates')
+      refuseRejected(store, due, observed)
+      refuseUnwritablePki(store.folder, 'certificates')
       await store.proveKey()
-      await store.signAhead(due)
-      return false
+      const times = issueTimes(observed, Date.now(), shortest(due))
+      await store.signAhead(due.map((request) => ({ ...request, ...times })))
+      return due
     } catch (error) {
       if (!(error instanceof DeployError)) throw error
-      const message = `no certificate is issued for ${due.map(({ name }) => name).join(', ')}: ${error.message}`
+      this.certificates.postpone()
+      const names = new Set(due.map(({ name }) => name))
+      const message = `no certificate is issued for ${[...names].join(', ')}: ${error.message}`
       emit({ type: 'warning', message, next: [...error.next, `then issue it: ${suggest`up`}`] })
-      return true
+      return []
     }
   }
 
-  /** Returns the cluster ID if all hosts have recorded it but `pki/` has not, as after a run that was killed. */
-  unremembered(store: PkiStore | undefined, observed: ObservedState, formation: Formation): Remembered | undefined {
+  /**
+   * Returns the cluster ID that `pki/` has yet to record although all hosts have it, as after a run that was killed.
+   */
+  unremembered(
+    store: PkiStore | undefined,
+    observed: ObservedState,
+    formation: BootstrapState,
+  ): ClusterIdAndToken | undefined {
     if (formation.kind !== 'formed' || formation.clusterId === undefined || store?.records.formed !== undefined)
       return undefined
     const everyHostKnows = this.#cluster.nodes.every(({ name }) => reached(observed, name)?.formed !== undefined)
@@ -351,12 +279,15 @@ export class ClusterPki {
   }
 }
 
-/** A repair must not wait for a passphrase, a signer or a right clock that only a renewal needs. */
-function needsRepair(cluster: Cluster, observed: ObservedState): boolean {
-  return reachedHosts(observed).some(([, on]) => on.formed !== undefined) && !areAllHealthy(cluster, observed)
+/** Refuses certificates that the members would reject, because of the CA's limits or a wrong clock. */
+function refuseRejected(store: PkiStore, requests: readonly NamedRequest[], observed: ObservedState): void {
+  if (requests.length === 0) return
+  refuseForbidden(requests, (kind) => store.ca(store.generation, kind))
+  refuseWrongClock(observed, shortest(requests))
+  for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
 }
 
-function warnOfCopy(emit: Emit, { name, certificate }: StoredLeaf): void {
+function warnOfUndelivered(emit: Emit, { name, certificate }: StoredLeaf): void {
   const until = certificate.notAfter.toISOString().slice(0, 10)
   emit({
     type: 'warning',
@@ -368,24 +299,10 @@ function warnOfCopy(emit: Emit, { name, certificate }: StoredLeaf): void {
   })
 }
 
-/** The certificates that the inventory describes, with the names that their CAs allow. */
-function requestsOf(cluster: Cluster, store: PkiStore, observed: ObservedState): NamedRequest[] {
-  return leafRequests(cluster, new Map(reachedHosts(observed)))
-    .map((request) =>
-      allowedRequest(withPeerName(request, cluster, store.peerName), store.ca(store.generation, request.kind)),
-    )
-    .map((request) => (isSignedElsewhere(store, request) ? narrowedRequest(request, cluster) : request))
-}
-
-/** Asks for the subject, the names and the kind of key that a certificate has now. */
-function asBefore(request: NamedRequest, { name, dnsNames, ipAddresses, key }: Certificate): NamedRequest {
-  const { cn, ...subject } = name
-  return { ...request, cn, subject, dnsNames, ipAddresses, key: key as NamedRequest['key'] }
-}
-
 const makingCa = 'make the CA'
 const signing = 'get the certificates of the signer'
 const renewingList = 'renew the revocation list'
+export const revokingUnused = 'revoke the certificates of members and admins that no host uses any more'
 const revoking = 'revoke the certificates in tls.revoked'
 
 function issuing({ length }: readonly NamedRequest[]): string {

@@ -10,24 +10,26 @@ function runningDifferences(running: ObservedProcess, member: DesiredMember): st
 }
 
 export function runsReplacedBinary({ executable }: ObservedProcess): boolean {
-  return executable.endsWith(deleted)
+  return executable.endsWith(deletedSuffix)
 }
 
 /** Predicts a process whose binary is replaced, so that `plan` names its restart. */
 export function withReplacedBinary(running: ObservedProcess): ObservedProcess {
-  return { ...running, executable: running.executable + deleted }
+  return { ...running, executable: running.executable + deletedSuffix }
 }
 
 /** Linux adds this to the path of the binary. */
-const deleted = ' (deleted)'
+const deletedSuffix = ' (deleted)'
 
-/** Listed among the variables if the binary of the running process was replaced. */
+/** Appears in the list of differing variables if the binary of the running process was replaced. */
 const replacedBinary = 'binary'
 
+/** Returns the names of the variables that differ between two environments and are a reason for a restart. */
 export function differencesBetween(
   one: Readonly<Record<string, string>>,
   other: Readonly<Record<string, string>>,
 ): string[] {
+  // The corruption check at start is no reason for a restart.
   const a = withoutCheckAtStart(one)
   const b = withoutCheckAtStart(other)
   const names = new Set([...Object.keys(a), ...Object.keys(b)])
@@ -46,12 +48,13 @@ export function describeDifferences(running: ObservedProcess, member: DesiredMem
   const names = runningDifferences(running, member)
   const isSetting = (name: string): boolean => name !== replacedBinary && !name.startsWith('DEPLOYED_')
   return [
-    ...names.filter((name) => !isSetting(name)).map((name) => describeMark(name, member)),
+    ...names.filter((name) => !isSetting(name)).map((name) => describeMarker(name, member)),
     ...describeSettings(names.filter(isSetting), running, member),
   ].join('; ')
 }
 
-function describeMark(name: string, member: DesiredMember): string {
+/** `DEPLOYED_…` variables are no settings of etcd. They record which files the process was started with. */
+function describeMarker(name: string, member: DesiredMember): string {
   if (name === replacedBinary) return 'its binary was replaced after it was started'
   if (name === 'DEPLOYED_UNIT') return 'it was started with other settings of its unit'
   if (name === 'DEPLOYED_TRUST') return 'it trusts the previous CA bundle'
@@ -64,11 +67,12 @@ function describeMark(name: string, member: DesiredMember): string {
 /** Leaves out values that would fill several lines, such as those of all URLs. The diff of the change has them. */
 function describeSettings(names: readonly string[], running: ObservedProcess, member: DesiredMember): string[] {
   const withValues = names.map((name) => {
-    const [now, desired] = [running.environment[name], member.environment[name]]
-    if (now === undefined) return `it runs without ${name}=${desired}`
+    const current = running.environment[name]
+    const desired = member.environment[name]
+    if (current === undefined) return `it runs without ${name}=${desired}`
     return desired === undefined
-      ? `it runs with ${name}=${now}, which is no longer set`
-      : `it runs with ${name}=${now} instead of ${desired}`
+      ? `it runs with ${name}=${current}, which is no longer set`
+      : `it runs with ${name}=${current} instead of ${desired}`
   })
   if (names.length < 2 || withValues.join().length <= maxReasonLength) return withValues
   const more = names.length > maxNamed ? ` and ${names.length - maxNamed} more` : ''

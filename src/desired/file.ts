@@ -29,6 +29,7 @@ function difference(observed: ObservedFile | undefined, desired: DesiredFile): s
   return undefined
 }
 
+/** Returns the files that the host lacks, or has with another content, mode or owner. */
 export function differing(host: ReachedHost, desiredFiles: readonly DesiredFile[]): DesiredFile[] {
   return desiredFiles.filter((desired) => difference(host.files.get(desired.path), desired) !== undefined)
 }
@@ -40,12 +41,12 @@ export function putFiles(
   what: string,
   desiredFiles: readonly DesiredFile[],
 ): Change<ObservedState> {
-  const on = reached(observed, host)
+  const hostState = reached(observed, host)
   const reasons = desiredFiles.flatMap((desired) => {
-    const reason = difference(on?.files.get(desired.path), desired)
+    const reason = difference(hostState?.files.get(desired.path), desired)
     return reason === undefined ? [] : [`${desired.path} ${reason}`]
   })
-  const diff = diffOf(on, desiredFiles)
+  const diff = filesDiff(hostState, desiredFiles)
   return {
     host,
     what,
@@ -53,11 +54,11 @@ export function putFiles(
     ...(diff === '' ? {} : { diff }),
     script: { text: 'install_files', files: desiredFiles },
     timeoutMs: 120_000,
-    predict: (before) => withHost(before, host, (now) => ({ files: withInstalled(now, desiredFiles) })),
+    predict: (before) => withHost(before, host, (current) => ({ files: withInstalled(current, desiredFiles) })),
   }
 }
 
-/** Predicts the files of a host after the installation of these. */
+/** Predicts the files of a host after `desiredFiles` are installed. */
 export function withInstalled(host: ReachedHost, desiredFiles: readonly DesiredFile[]): ReachedHost['files'] {
   return new Map([...host.files, ...desiredFiles.map((desired) => [desired.path, onceInstalled(desired)] as const)])
 }
@@ -71,7 +72,7 @@ export function onceInstalled(desired: DesiredFile): ObservedFile {
   return { type: 'file', mode, owner, group, size, modifiedS: 0, sha256: content.sha256, ...text }
 }
 
-export function diffOf(host: ReachedHost | undefined, desiredFiles: readonly DesiredFile[]): string {
+export function filesDiff(host: ReachedHost | undefined, desiredFiles: readonly DesiredFile[]): string {
   return desiredFiles.map((desired) => fileDiff(host?.files.get(desired.path), desired)).join('')
 }
 

@@ -1,9 +1,10 @@
 /** Whether the cluster must still be bootstrapped, or exists already and must never be bootstrapped again. */
-export type Formation =
+export type BootstrapState =
   | { kind: 'bootstrap'; token: string }
   | { kind: 'formed'; token: string; clusterId: string | undefined }
 
-export interface Remembered {
+/** What identifies a cluster that was bootstrapped. */
+export interface ClusterIdAndToken {
   clusterId: string
   token: string
 }

@@ -1,13 +1,16 @@
 import { DeployError, combineErrors, refusedError, type Headline } from '#base/errors.ts'
-import { durationText, offsetsOf, slowestClockMs, type Offset } from '#observe/clock-offsets.ts'
+import { roundedDurationText, offsetsOf, slowestClockMs, type Offset } from '#observe/clock-offsets.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { backdated } from '#pki/backdated.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { IssueTimes } from '#pki/leaf.ts'
 
 /**
- * Returns the validity of new certificates. It begins early enough for the clocks of all hosts, and the number of days
- * is counted from the hosts' time, as the controller's clock may be wrong.
+ * Returns when new certificates with a life of `days` begin. They begin early enough for the clocks of all hosts, and
+ * the days count from the hosts' time, as the clock of the controller (this machine) may be wrong.
+ *
+ * This file compares clocks by their `Offset`: how many milliseconds one is ahead of the controller's. That is a range
+ * from `least` to `most`, because reading a host's clock takes time.
  */
 export function issueTimes(observed: ObservedState, controllerMs: number, days: number): IssueTimes {
   return {
@@ -17,10 +20,10 @@ export function issueTimes(observed: ObservedState, controllerMs: number, days: 
   }
 }
 
-/** Returns the time of the slowest clock among the hosts that agree. */
+/** Returns the time of the slowest host among the `trustedClocks`, or the controller's time if there is none. */
 export function hostsClockMs(observed: ObservedState, controllerMs: number, days: number): number {
-  const right = rightClocks(observed, toleratedMs(days)).filter((clock) => clock !== controller)
-  return right.length === 0 ? controllerMs : controllerMs + Math.min(...right.map(({ least }) => least))
+  const trusted = trustedClocks(observed, toleratedMs(days)).filter((clock) => clock !== controllerClock)
+  return trusted.length === 0 ? controllerMs : controllerMs + Math.min(...trusted.map(({ least }) => least))
 }
 
 /**
@@ -30,24 +33,24 @@ export function hostsClockMs(observed: ObservedState, controllerMs: number, days
 export function refuseWrongClock(observed: ObservedState, days: number): void {
   const tolerated = toleratedMs(days)
   const hosts = offsetsOf(observed)
-  const right = rightClocks(observed, tolerated)
-  if (!right.includes(controller)) {
-    const { least, most } = { least: Math.min(...right.map((each) => each.least)), most: Math.max(...right.map((each) => each.most)) } // prettier-ignore
-    const way = least > 0 ? `${durationText(least)} behind` : `${durationText(-most)} ahead of`
-    const whose = right.length === 1 ? `the clock of ${right[0]?.name}` : 'the clocks of the hosts'
+  const trusted = trustedClocks(observed, tolerated)
+  if (!trusted.includes(controllerClock)) {
+    const { least, most } = { least: Math.min(...trusted.map((each) => each.least)), most: Math.max(...trusted.map((each) => each.most)) } // prettier-ignore
+    const offsetText = least > 0 ? `${roundedDurationText(least)} behind` : `${roundedDurationText(-most)} ahead of`
+    const whose = trusted.length === 1 ? `the clock of ${trusted[0]?.name}` : 'the clocks of the hosts'
     throw wrongClock(
-      { code: 'controller-clock-wrong', message: `the controller's clock is ${way} ${whose}` },
+      { code: 'controller-clock-wrong', message: `the controller's clock is ${offsetText} ${whose}` },
       'synchronise the clock of this machine, or those of the hosts if it is right',
     )
   }
-  const ahead = hosts.filter((host) => !right.includes(host) && host.least > tolerated)
+  const ahead = hosts.filter((host) => !trusted.includes(host) && host.least > tolerated)
   const [first] = ahead
   if (first === undefined) return
   const others = ahead.length === 1 ? '' : ` (and so are those of ${names(ahead.slice(1))})`
   throw wrongClock(
     {
       code: 'host-clock-ahead',
-      message: `the clock of ${first.name} is ${durationText(first.least)} ahead of the controller's and of the other hosts'${others}`,
+      message: `the clock of ${first.name} is ${roundedDurationText(first.least)} ahead of the controller's and of the other hosts'${others}`,
     },
     `synchronise the clock of ${names(ahead)}`,
   )
@@ -79,20 +82,20 @@ export function toleratedMs(days: number): number {
   return Math.min(30, days / 2) * 86_400_000
 }
 
-/** Offsets are relative to the controller's clock. */
-const controller: Offset = { name: '', least: 0, most: 0 }
+const controllerClock: Offset = { name: '', least: 0, most: 0 }
 
 /**
- * Returns the clocks that agree: all hosts if they agree, as hosts are synchronised more often than a personal
- * computer, else the largest group. Of two equally large groups, the one with the controller is used.
+ * Returns the clocks that are taken to be correct. If all hosts agree, they are trusted, as hosts are more often
+ * synchronised than a personal computer. Otherwise the largest group that agrees is trusted, and in a tie the one with
+ * the controller.
  */
-function rightClocks(observed: ObservedState, tolerated: number): Offset[] {
+function trustedClocks(observed: ObservedState, tolerated: number): Offset[] {
   const hosts = offsetsOf(observed)
-  const agreeing = (with_: Offset, among: readonly Offset[]): Offset[] =>
-    among.filter((other) => Math.max(with_.least - other.most, other.least - with_.most) <= tolerated)
-  const all = [controller, ...hosts]
+  const agreeing = (reference: Offset, among: readonly Offset[]): Offset[] =>
+    among.filter((other) => Math.max(reference.least - other.most, other.least - reference.most) <= tolerated)
+  const all = [controllerClock, ...hosts]
   if (hosts.length > 0 && hosts.every((host) => agreeing(host, hosts).length === hosts.length))
-    return hosts.every((host) => agreeing(host, [controller]).length === 1) ? all : hosts
+    return hosts.every((host) => agreeing(host, [controllerClock]).length === 1) ? all : hosts
   return all.map((clock) => agreeing(clock, all)).reduce((largest, group) => (group.length > largest.length ? group : largest), []) // prettier-ignore
 }
 

@@ -14,11 +14,17 @@ export function withKeptSettings(
   observed: ObservedState,
   except: readonly string[],
 ): ReadonlyMap<NodeName, DesiredMember> {
-  return new Map([...members].map(([name, member]) => [name, keeping(member, reached(observed, name), except)]))
+  return new Map(
+    [...members].map(([name, member]) => [name, withHostSettings(member, reached(observed, name), except)]),
+  )
 }
 
-function keeping(member: DesiredMember, on: ReachedHost | undefined, except: readonly string[]): DesiredMember {
-  const [written, unit] = [member.env, member.unit].map(({ path }) => on?.files.get(path)?.text)
+function withHostSettings(
+  member: DesiredMember,
+  hostState: ReachedHost | undefined,
+  except: readonly string[],
+): DesiredMember {
+  const [written, unit] = [member.env, member.unit].map(({ path }) => hostState?.files.get(path)?.text)
   if (written === undefined) return member
   const text = written.replaceAll(/^(\w+)=.*$/gm, (line, name: string) =>
     except.includes(name) ? envFileLine(name, member.environment[name] ?? '') : line,

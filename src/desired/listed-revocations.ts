@@ -2,7 +2,7 @@ import { refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { canonicalSerial } from '#pki/certificate.ts'
-import { ownClient } from '#pki/own-client.ts'
+import { isUsersClient } from '#pki/own-client.ts'
 import type { Revocation } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 
@@ -12,9 +12,7 @@ export function listedRevocations({ tls }: Cluster, store: PkiStore | undefined)
   const missing = listed.filter((serial) => store?.isRevoked(serial) !== true)
   const used = store?.issued.find(
     ({ name, kind, serial, ca }) =>
-      missing.includes(serial) &&
-      (kind !== 'client' || name === ownClient) &&
-      store.leaf(name, kind, ca)?.serial === serial,
+      missing.includes(serial) && !isUsersClient({ name, kind }) && store.leaf(name, kind, ca)?.serial === serial,
   )
   if (used !== undefined)
     throw refusedError({

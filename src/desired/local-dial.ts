@@ -10,7 +10,7 @@ export function dialedName(node: Node, server: Sans | undefined): string | undef
   const local = localClientAddress(node)
   if (server === undefined || namesHost(server, local)) return undefined
   const { listen, address, advertise } = node.client
-  // Loopback comes before a name that may lead to another host while an address changes.
+  // Prefer loopback to the member's name, which may lead to another host during a change of address.
   const names = [
     ...(isWildcard(listen) ? [] : [listen]),
     ...(isLoopback(local) ? ['localhost'] : []),
@@ -21,9 +21,9 @@ export function dialedName(node: Node, server: Sans | undefined): string | undef
 }
 
 /**
- * Returns the first line of the CA bundle for `etcdctl` on a member's host, which `use-member.sh` reads. Normally it is
- * empty. Without the word `only`, the script prefers the address on which the process listens, because that changes at
- * another moment than this file.
+ * Returns a comment line for the top of the CA bundle of `etcdctl`, which tells `use-member.sh` where to reach the
+ * local member. It is empty if the server certificate has the usual address. Without the word `only`, the script
+ * prefers the address on which the process listens, because the process and this file do not change at the same moment.
  */
 export function dialLine(node: Node, server: Sans | undefined): string {
   const name = dialedName(node, server)

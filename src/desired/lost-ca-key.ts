@@ -12,11 +12,11 @@ export function refuseUnsignable(
   cluster: Cluster,
   store: PkiStore,
   observed: ObservedState,
-  on: ReadonlySet<NodeName> | undefined,
+  selectedNodes: ReadonlySet<NodeName> | undefined,
 ): void {
   if (cluster.tls.mode === 'off') return
   for (const { name } of cluster.nodes) {
-    if (on?.has(name) === false || reached(observed, name) === undefined) continue
+    if (selectedNodes?.has(name) === false || reached(observed, name) === undefined) continue
     const kind = (['server', 'peer'] as const).find(
       (each) => !store.canSign(each) && store.leaf(memberLeafName(cluster, name), each) === undefined,
     )

@@ -32,7 +32,7 @@ export function openLocalhostProblems(cluster: Cluster, observed: ObservedState)
 
 function openPorts(cluster: Cluster, { localByDefault = [] }: Node, host: ReachedHost): ('peer' | 'client')[] {
   return localByDefault.filter((kind) => {
-    const now = endpointsOn(cluster, host)?.[kind]
-    return now?.address === 'localhost' && now.listen === '0.0.0.0'
+    const configured = endpointsOn(cluster, host)?.[kind]
+    return configured?.address === 'localhost' && configured.listen === '0.0.0.0'
   })
 }

@@ -13,9 +13,10 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
 /**
- * Returns the protections that the inventory asks for, but that no member of an existing cluster has yet. Only a
- * command that has compared the members and saved a snapshot may turn them on: a member that differs would no longer
- * start, and the first compaction deletes history.
+ * Protections are etcd settings that etcd-deploy turns on by default, such as corruption checks and compaction. Returns
+ * those that the inventory asks for, but that no member of an existing cluster has yet. Only a command that has
+ * compared the members and saved a snapshot may turn them on: a member that differs would no longer start, and the
+ * first compaction deletes history.
  */
 export function pendingProtections(cluster: Cluster, observed: ObservedState): Protection[] {
   const { version, nodes } = cluster

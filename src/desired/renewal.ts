@@ -1,5 +1,6 @@
 import type { Cluster } from '#inventory/model.ts'
 import type { LeafKind } from '#pki/leaf.ts'
+import { holderName, isUsersClient } from '#pki/own-client.ts'
 import { daysLeft, isInLastThird, isRequestDue, isShorterThan } from '#pki/reissue.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { isSignedElsewhere } from './signed-certificates.ts'
@@ -27,15 +28,20 @@ export interface RenewableLeaf extends Pick<StoredLeaf, 'kind' | 'certificate' |
  * Returns true if the renewal covers this certificate. `before` has the serial numbers that existed when the run began,
  * so that no certificate is replaced twice. `now` is the time on the hosts.
  */
-export function asksFor(
+export function isSelectedForRenewal(
   renewal: Renewal,
   leaf: StoredLeaf & RenewableLeaf,
   { before, store, now }: { before: ReadonlySet<string>; store: PkiStore; now: Date },
 ): boolean {
   const { kinds, nodes } = renewal
   if (!kinds.has(leaf.kind) || !before.has(leaf.serial)) return false
-  if (nodes !== undefined && (leaf.kind === 'client' || !nodes.has(leaf.name))) return false
+  if (nodes !== undefined && !isOfNodes(leaf, nodes)) return false
   return isExpiring(renewal, leaf, store, now)
+}
+
+/** Whether only the host of one of these nodes has this certificate. */
+export function isOfNodes(leaf: Pick<StoredLeaf, 'name' | 'kind'>, nodes: ReadonlySet<string>): boolean {
+  return !isUsersClient(leaf) && nodes.has(holderName(leaf))
 }
 
 /** Whether a certificate is old enough for this renewal. */
@@ -54,11 +60,15 @@ export function isExpiring(
  */
 export function isOld(leaf: RenewableLeaf, store: PkiStore, now: Date): boolean {
   if (leaf.adopted !== true && isTooShort(leaf, store)) return true
+  // If a person signs the certificates at an external CA, another deadline applies.
   const isByHand = store.signing.isByHand && isSignedElsewhere(store, leaf)
   return canExtend(leaf, store) && (isByHand ? isRequestDue : isInLastThird)(leaf.certificate, now)
 }
 
-/** Whether a new certificate would get a longer life. That is unknown for a signer, which may give less than it is asked. */
+/**
+ * Whether a new certificate would get a longer lifetime. Always false for an external signer, which may grant less than
+ * is requested.
+ */
 export function isTooShort(leaf: RenewableLeaf, store: PkiStore): boolean {
   return isShorterThan(leaf.certificate, leaf.days) && !isSignedElsewhere(store, leaf) && canExtend(leaf, store)
 }
@@ -78,6 +88,7 @@ export function isListExpiring(
   return lastThird === true ? isListOld(store, cluster) : listDaysLeft(store) < withinDays
 }
 
+/** Whether the revocation list has at most a third of a certificate's lifetime left, and a new one can be signed. */
 export function isListOld(store: PkiStore, { tls }: Cluster): boolean {
   return store.canIssue && listDaysLeft(store) <= tls.leafDays / 3
 }

@@ -7,7 +7,10 @@ import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { admittingNames } from './allowed-names.ts'
 import type { NamedRequest } from './certificate-requests.ts'
 
-/** Whether a member or client could not connect with a certificate that another CA or tool has issued. */
+/**
+ * Whether a member or client could not connect with a certificate that another CA or tool has issued. The names in
+ * `spare` are optional.
+ */
 export function lacksNeeded(certificate: Certificate, { spare = [], ...desired }: NamedRequest): boolean {
   if (desired.allowedCns?.includes(certificate.name.cn ?? '') === false) return true
   return [...desired.dnsNames, ...desired.ipAddresses].some(
@@ -15,6 +18,7 @@ export function lacksNeeded(certificate: Certificate, { spare = [], ...desired }
   )
 }
 
+/** Whether an external signer (`tls.signer`) signs this kind of certificate, instead of the CA in `pki/`. */
 export function isSignedElsewhere(store: PkiStore, { kind }: Pick<NamedRequest, 'kind'>): boolean {
   return store.signerCa()?.kinds?.includes(kind) === true
 }
@@ -23,13 +27,14 @@ export function isSignedElsewhere(store: PkiStore, { kind }: Pick<NamedRequest, 
 export function narrowedRequest(request: NamedRequest, cluster: Cluster): NamedRequest {
   if (cluster.pki.signer?.names !== 'needed') return request
   const admitting = admittingNames(cluster, request.kind === 'peer' ? 'peer' : 'client', [])
-  const stays = (name: string): boolean => request.spare?.includes(name) !== true || admitting.includes(name)
-  return { ...request, dnsNames: request.dnsNames.filter(stays), ipAddresses: request.ipAddresses.filter(stays) }
+  const isKept = (name: string): boolean => request.spare?.includes(name) !== true || admitting.includes(name)
+  return { ...request, dnsNames: request.dnsNames.filter(isKept), ipAddresses: request.ipAddresses.filter(isKept) }
 }
 
 /**
- * Compares a certificate of a signer with the inventory. `unusable`: something does not work until it is replaced.
- * `outdated`: it works, but a new one would have other names, another subject or another type of key.
+ * Compares a certificate from an external CA with the inventory. `unusable`: something does not work until it is
+ * replaced. `outdated`: it works, but a new one would have other names, another subject or another type of key.
+ * `mayName` has the addresses that it may contain or lack.
  */
 export function fitOf(
   leaf: StoredLeaf,
@@ -38,20 +43,24 @@ export function fitOf(
 ): 'fits' | 'outdated' | 'unusable' {
   const { certificate, requested } = leaf
   if (lacksNeeded(certificate, request)) return 'unusable'
-  // The members of an adopted cluster keep their certificates until the next rotation.
+  // `requested` is what we asked the signer for. A certificate without it was adopted from another tool, and stays
+  // until the next rotation.
   if (requested === undefined) return 'fits'
   if (request.kind === 'client' && requested.cn !== request.cn) return 'unusable'
   return reissueReasons(asRequested(leaf), { ...request, ca, mayName }).length > 0 ? 'outdated' : 'fits'
 }
 
-/** The certificate without what its signer has added or changed. */
+/** Returns the certificate as it was requested, without what its signer has added or changed. */
 export function asRequested(leaf: StoredLeaf): StoredLeaf {
   if (leaf.requested === undefined) return leaf
   const { cn, subject, dnsNames, ipAddresses } = leaf.requested
   return { ...leaf, certificate: { ...leaf.certificate, name: { ...subject, cn }, dnsNames, ipAddresses, usages: [] } }
 }
 
-/** The certificate of a member's server, with the CAs that a client needs if it trusts only the company's root. */
+/**
+ * Returns the intermediate CAs that follow a server certificate of the signer in its file. A client needs them if it
+ * trusts only the company's root.
+ */
 export function serverChain(store: PkiStore | undefined, leaf: StoredLeaf | undefined): Certificate[] {
   const ca = leaf && store?.signerCa(leaf.ca)
   if (ca === undefined) return []
@@ -67,13 +76,14 @@ export function isServerCaApart({ pki }: Cluster, store: PkiStore | undefined): 
 }
 
 /**
- * Returns the CAs that the client port trusts. If the gateway uses the peer certificate, they include a separate peer
- * CA, as peers may do everything anyway.
+ * Returns the CAs that the client port trusts. If the signer signs only server certificates, etcd's JSON gateway
+ * connects to that port with the peer certificate. A separate CA of the peers is then trusted too, which is harmless,
+ * as peers may do everything anyway.
  */
 export function admittedAsClients(store: PkiStore): Certificate[] {
   const { client, peer } = store.trust()
-  const further = peer.filter((ca) => !client.some(({ fingerprint }) => fingerprint === ca.fingerprint))
-  return signsOnlyServers(store) ? [...client, ...further] : client
+  const peerOnlyCas = peer.filter((ca) => !client.some(({ fingerprint }) => fingerprint === ca.fingerprint))
+  return signsOnlyServers(store) ? [...client, ...peerOnlyCas] : client
 }
 
 /**

@@ -6,18 +6,22 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import type { ObservedState, ReachedHost } from '#observe/state.ts'
 import type { ThrowawayRoot } from '#pki/throwaway-root.ts'
 import type { DesiredFile } from './file.ts'
-import type { Formation } from './formation.ts'
+import type { BootstrapState } from './formation.ts'
 
-/** The desired state of all hosts, computed from the inventory, `pki/` and the formation of the cluster. */
+/**
+ * The desired state of all hosts, computed from the inventory, `pki/` and whether the cluster is bootstrapped. Each
+ * step of a command compares it with the observed state, and returns the changes that remove the difference.
+ */
 export interface DesiredState {
   cluster: Cluster
-  formation: Formation
+  /** Whether the cluster exists already, or this run bootstraps it. */
+  formation: BootstrapState
   /** The stage of a CA rotation, according to `pki/`. */
   ca?: CaTarget | undefined
-  /** Restart all members that do not serve at the same time: with an expired CA, none can start alone. */
+  /** The serials of the certificates that the user has revoked. Connections that were opened with them must end. */
+  revokedByUser?: readonly string[] | undefined
+  /** Restart the unhealthy members all at once, not one by one. With an expired CA, none of them can start alone. */
   restartTogether?: boolean
-  /** @deprecated Use `restartTogether`. Playbooks for the first release read this name. */
-  together?: true
   /** The member that this run adds to the cluster. */
   joins?: NodeName | undefined
   /** The member that this run removes from the cluster. It is no longer in the inventory. */
@@ -26,11 +30,11 @@ export interface DesiredState {
   restores?: DesiredSnapshot | undefined
   /** The binaries stay on the hosts when the cluster is removed. */
   keepsBinaries?: boolean
-  /** The same for the secrets among the files of features, of which the hosts may have the last copy. */
+  /** The secrets of features stay on the hosts when the cluster is removed, as the hosts may have the last copy. */
   keepsSecrets?: boolean
   /** These hosts keep their unit and certificates, for the cluster that follows. */
   keepsUnitOn?: readonly NodeName[]
-  /** The file with the password of root, if a host may need it and it is at hand. */
+  /** The content of the password file of etcd's root user, if a host may need it and the password is available. */
   rootPassword?: Secret<Uint8Array> | undefined
   /** A certificate for logging in as root to reset root's password, if the restored data has a different one. */
   throwawayRoot?: ThrowawayRoot
@@ -39,17 +43,22 @@ export interface DesiredState {
   on?: ReadonlySet<NodeName> | undefined
 }
 
+/** The snapshot from which a new cluster gets its data. `isProven` means that its checksum was verified. */
 export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> & {
-  /** The amount by which the revision is raised. */
+  /** The amount by which the restore raises etcd's revision, so that clients do not see it go back. */
   raise?: number
   /** `file` is a path on the host, so nothing is uploaded. */
-  isOnHost?: true
-  /** Gives an uploaded file other users and roles. */
+  isFileOnHost?: true
+  /**
+   * A patch that gives the uploaded database other users and roles. `head` overwrites the start of the file, and `tail`
+   * replaces everything from the offset `tailAt`.
+   */
   patch?: { head: Buffer; tail: Buffer; tailAt: number } | undefined
-  /** These hosts have built their data already, for a cluster with this token. */
+  /** The hosts that have restored the snapshot in advance, and the `initial-cluster-token` that they have used. */
   prepared?: { token: string; hosts: readonly NodeName[] } | undefined
 }
 
+/** The member that a run removes from the cluster. */
 export interface RemovedMember {
   /** Name in the inventory, else in etcd. If it never had one, its ID. */
   name: NodeName
@@ -57,42 +66,53 @@ export interface RemovedMember {
   id: string
   /** The node with its SSH options. Absent if they are unknown. */
   node?: Node
+  /**
+   * The member is a learner that an unfinished operation has added. It is removed only to make room for a repair, and
+   * joins again later, so it keeps its keys.
+   */
+  rejoins?: true
 }
 
+/** The files that the host of one member must have, and the environment of its process. */
 export interface DesiredMember {
   node: Node
   /** Empty if the binaries are already on the host. */
   binaries: DesiredFile[]
   /** Each group is installed at once, as etcd must not read a new certificate with an old key. */
   certificates: { what: string; files: DesiredFile[] }[]
+  /** The script `etcdctl` for people on the host, which adds the endpoints and certificates. */
   wrapper: DesiredFile
   env: DesiredFile
-  /** The env file with initial-cluster-state=existing, for a cluster that has been formed. */
+  /** The env file with initial-cluster-state=existing, for a cluster that has been bootstrapped. */
   envOnceFormed: DesiredFile
   unit: DesiredFile
   /** The files of each feature, by the name of the step that installs them. */
   featureFiles: Readonly<Record<string, DesiredFile[]>>
-  /** @deprecated Use `featureFiles.backups`. Playbooks for earlier releases read this name. */
-  backup: DesiredFile[]
   /** The environment that the process must have, without initial-*, which etcd ignores once it has data. */
   environment: Readonly<Record<string, string>>
 }
 
-/** Returns the files that etcd and systemd read only when the member starts. */
-export function startFiles(member: DesiredMember, on: ReachedHost): DesiredFile[] {
-  return [on.formed === undefined ? member.env : member.envOnceFormed, member.unit]
+/**
+ * Returns the files that etcd and systemd read only when the member starts. `hostState.formed` is the host's marker
+ * that the cluster was bootstrapped.
+ */
+export function startFiles(member: DesiredMember, hostState: ReachedHost): DesiredFile[] {
+  return [hostState.formed === undefined ? member.env : member.envOnceFormed, member.unit]
 }
 
 /**
- * Which CAs members trust, and which CA signs new certificates. This is stored in `pki/` before any host changes, so
- * `pki/` contains the goal, and the hosts show the progress.
+ * The stages of a CA rotation: which CAs members trust, and which CA signs new certificates. A stage is stored in
+ * `pki/` before any host changes, so `pki/` has the goal, and the hosts show the progress.
  */
 export type CaTarget = 'trust the old' | 'trust both' | 'issue from the new' | 'trust the new'
 
-/** The goal of a stage, in the words of its playbook. The `ClusterChange` of the run knows what it means. */
+/** The name that a playbook gives to the goal of a stage, such as a `CaTarget`. Only its command interprets it. */
 export type StageTarget = string
 
-/** The engine's types for an etcd cluster. */
+/**
+ * The engine's types for an etcd cluster. A change is a script for one host, a step computes the changes for one
+ * subject, such as certificates, and a stage has the steps that lead to an intermediate state of the cluster.
+ */
 export type EtcdChange = Change<ObservedState>
 
 export interface EtcdStep extends Step<DesiredState, ObservedState> {
@@ -110,6 +130,6 @@ export interface EtcdStage extends Stage<DesiredState, ObservedState, StageTarge
   steps: readonly EtcdStep[]
 }
 
-/** The desired state for steps that only stop or remove members. It needs neither `pki/` nor a formed cluster. */
+/** The desired state for steps that only stop or remove members. It needs neither `pki/` nor a bootstrapped cluster. */
 export type DesiredHosts = Pick<DesiredState, 'cluster' | 'keepsBinaries' | 'keepsSecrets' | 'keepsUnitOn'>
 export type HostsStep = Step<DesiredHosts, ObservedState>

@@ -3,6 +3,7 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError, type DeployError } from '#base/errors.ts'
 import { suggestAsIs } from '#base/suggest.ts'
+import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import type { SecretOption } from '#inventory/define.ts'
 import { pathText, type InventoryProblem } from '#inventory/mistakes/describe.ts'
 import type { SecretSource } from '#inventory/model.ts'
@@ -11,6 +12,7 @@ import { secretSource } from '#inventory/secret-source.ts'
 import { flagOf, type CommonOptions } from '#session/options.ts'
 import type { AskPerson } from '#ui/ask.ts'
 
+/** The flags of `init`, the command that writes a new inventory. It asks for the values that no flag gives. */
 export interface InitOptions extends CommonOptions {
   cluster?: string
   etcd?: string
@@ -21,11 +23,11 @@ export interface InitOptions extends CommonOptions {
   sshSudo?: string
   tls?: string
   state?: string
-  /** False with `--no-try`. */
+  /** False with `--no-try`, which skips the trial connection to the hosts. */
   try?: boolean
 }
 
-export interface Answering {
+export interface AnswerContext {
   /** The absolute path of the new inventory. */
   file: string
   /** Undefined without a terminal. */
@@ -35,85 +37,109 @@ export interface Answering {
   print(line: string): void
 }
 
+/** The values of the new inventory, before they are validated. */
 export type Raw = Record<string, unknown>
 
 interface Question {
   option: 'cluster' | 'etcd' | 'nodes' | 'sshUser' | 'sshPort' | 'sshKey' | 'sshSudo' | 'tls'
-  /** Without them, it is never asked, and only a flag gives the value. */
-  words?: string
+  /** The text of the question. If absent, the question is never asked, and only a flag gives the value. */
+  prompt?: string
+  /** Where the answer goes in the inventory. */
   path: readonly string[]
   /** Describes the default. Without it, the answer is required. */
-  otherwise?: string
+  defaultDescription?: string
   /** The answer that Enter gives to a required question. */
-  offered?: string
+  suggestedAnswer?: string
+  /** Converts the answer to the inventory's value, or returns an `Error`. `file` is the path of the inventory. */
   read?(text: string, file: string): unknown
 }
 
 const questions: readonly Question[] = [
-  { option: 'cluster', words: 'Name of the cluster', path: ['cluster'] },
-  { option: 'etcd', words: 'Full version of etcd', path: ['version'], offered: '3.6.18' },
-  { option: 'nodes', words: 'Addresses of the nodes, or NAME=ADDRESS', path: ['nodes'], read: nodesIn },
-  { option: 'sshUser', words: 'SSH user', path: ['ssh', 'user'], otherwise: 'the same as ssh' },
-  { option: 'sshPort', path: ['ssh', 'port'], otherwise: 'the same as ssh', read: portIn },
+  { option: 'cluster', prompt: 'Name of the cluster', path: ['cluster'] },
+  { option: 'etcd', prompt: 'Full version of etcd', path: ['version'], suggestedAnswer: recommendedRelease },
+  { option: 'nodes', prompt: 'Addresses of the nodes, or NAME=ADDRESS', path: ['nodes'], read: nodesIn },
+  { option: 'sshUser', prompt: 'SSH user', path: ['ssh', 'user'], defaultDescription: 'the same as ssh' },
+  { option: 'sshPort', path: ['ssh', 'port'], defaultDescription: 'the same as ssh', read: portIn },
   {
     option: 'sshKey',
-    words: 'Private key',
+    prompt: 'Private key',
     path: ['ssh', 'key'],
-    otherwise: 'the keys of your SSH agent and the default keys in ~/.ssh',
+    defaultDescription: 'the keys of your SSH agent and the default keys in ~/.ssh',
     read: keyPath,
   },
   {
     option: 'sshSudo',
-    words: 'Use sudo: yes, no, or prompt if sudo needs a password',
+    prompt: 'Use sudo: yes, no, or prompt if sudo needs a password',
     path: ['ssh', 'sudo'],
-    otherwise: 'yes, unless the user is root',
+    defaultDescription: 'yes, unless the user is root',
     read: sudoIn,
   },
-  { option: 'tls', words: 'TLS: mutual, server or off', path: ['tls', 'mode'], otherwise: 'mutual' },
+  { option: 'tls', prompt: 'TLS: mutual, server or off', path: ['tls', 'mode'], defaultDescription: 'mutual' },
 ]
 
-/** Builds the inventory from flags and answers. An invalid flag is an error; an invalid answer repeats the question. */
-export async function answersOf(options: InitOptions, context: Answering): Promise<Raw> {
-  const missing = questions.filter(({ option, otherwise }) => otherwise === undefined && options[option] === undefined)
+/**
+ * Builds the inventory of `init` from flags and answers. An invalid flag is an error; an invalid answer repeats the
+ * question.
+ */
+export async function askForInventory(options: InitOptions, context: AnswerContext): Promise<Raw> {
+  const missing = questions.filter(
+    ({ option, defaultDescription }) => defaultDescription === undefined && options[option] === undefined,
+  )
   if (context.ask === undefined && missing.length > 0) throw unanswered(missing)
   let raw: Raw = {}
-  for (const question of questions) raw = await answered(raw, question, options, context)
+  for (const question of questions) raw = await withQuestionAnswered(raw, question, options, context)
   return raw
 }
 
-async function answered(raw: Raw, question: Question, options: InitOptions, context: Answering): Promise<Raw> {
-  const { option, words, otherwise, offered } = question
-  const given = options[option]
-  if (given !== undefined) {
-    const next = withAnswer(raw, question, given, context)
-    if (typeof next === 'object') return next
-    throw usageError(`${flagOf(option)}: ${next}`)
+async function withQuestionAnswered(
+  raw: Raw,
+  question: Question,
+  options: InitOptions,
+  context: AnswerContext,
+): Promise<Raw> {
+  const { option, prompt, defaultDescription, suggestedAnswer } = question
+  const flagValue = options[option]
+  if (flagValue !== undefined) {
+    const rawOrReason = withAnswer(raw, question, flagValue, context)
+    if (typeof rawOrReason === 'object') return rawOrReason
+    throw usageError(`${flagOf(option)}: ${rawOrReason}`)
   }
   const { ask, print } = context
-  if (ask === undefined || words === undefined || (options.yes === true && otherwise !== undefined)) return raw
-  const byEnter = otherwise ?? offered
+  // `--yes` accepts the defaults, but still asks the required questions.
+  if (ask === undefined || prompt === undefined || (options.yes === true && defaultDescription !== undefined))
+    return raw
+  const defaultText = defaultDescription ?? suggestedAnswer
   for (;;) {
-    const typed = await ask.text(byEnter === undefined ? words : `${words} (Enter: ${byEnter})`, flagOf(option))
-    const answer = typed.trim() || (offered ?? '')
-    if (answer === '' && otherwise !== undefined) return raw
-    const next = answer === '' ? 'an answer is required' : withAnswer(raw, question, answer, context)
-    if (typeof next === 'object') return next
-    print(`  ${next}`)
+    const typed = await ask.text(
+      defaultText === undefined ? prompt : `${prompt} (Enter: ${defaultText})`,
+      flagOf(option),
+    )
+    const answer = typed.trim() || (suggestedAnswer ?? '')
+    if (answer === '' && defaultDescription !== undefined) return raw
+    const rawOrReason = answer === '' ? 'an answer is required' : withAnswer(raw, question, answer, context)
+    if (typeof rawOrReason === 'object') return rawOrReason
+    print(`  ${rawOrReason}`)
   }
 }
 
 /** Returns the inventory with this answer, or the reason why the answer is invalid. */
-function withAnswer(raw: Raw, { path, read }: Question, answer: string, { file, problemsOf }: Answering): Raw | string {
+function withAnswer(
+  raw: Raw,
+  { path, read }: Question,
+  answer: string,
+  { file, problemsOf }: AnswerContext,
+): Raw | string {
   const value = read === undefined ? answer : read(answer, file)
   if (value instanceof Error) return value.message
   const next = withValue(raw, path, value)
+  // The inventory is still incomplete, so only problems at or below this question's path count.
   const problem = problemsOf(next).find((each) => path.every((key, index) => each.path[index] === key))
   if (problem === undefined) return next
   return problem.path.length === path.length ? problem.reason : `${pathText(problem.path)}: ${problem.reason}`
 }
 
-function withValue(raw: Raw, [key = '', below]: readonly string[], value: unknown): Raw {
-  return { ...raw, [key]: below === undefined ? value : { ...(raw[key] as Raw | undefined), [below]: value } }
+function withValue(raw: Raw, [key = '', subkey]: readonly string[], value: unknown): Raw {
+  return { ...raw, [key]: subkey === undefined ? value : { ...(raw[key] as Raw | undefined), [subkey]: value } }
 }
 
 /** Converts a path that is relative to the current directory into one that is relative to the inventory. */
@@ -145,7 +171,7 @@ export function secretIn(text: string): SecretOption | undefined {
 }
 
 /** Parses an option that names a secret's source. The error never shows the value, which may be the secret itself. */
-export function sourceOf(flag: string, text: string, label: string): SecretSource {
+export function parseSecretSource(flag: string, text: string, label: string): SecretSource {
   const source = secretSource(secretIn(text), label, { home: homedir(), folder: process.cwd() })
   if (source !== undefined) return source
   throw usageError(`${flag} takes the source of the secret: prompt, env:NAME or file:PATH`)
@@ -155,7 +181,7 @@ function unanswered(missing: readonly Question[]): DeployError {
   const flags = missing.map(({ option }) => flagOf(option))
   return usageError(
     `${flags.join(', ')} ${flags.length === 1 ? 'is' : 'are'} missing, and there is no terminal for questions`,
-    suggestAsIs`init --cluster prod --etcd 3.6.18 --nodes 10.0.0.1,10.0.0.2,10.0.0.3`,
+    suggestAsIs`init --cluster prod --etcd ${recommendedRelease} --nodes 10.0.0.1,10.0.0.2,10.0.0.3`,
   )
 }
 

@@ -11,8 +11,8 @@ import { tryInventory } from '#inventory/trial.ts'
  * Refuses a name that is no inventory, and never overwrites a file. Returns the path without links, such as /tmp on
  * macOS: the relative paths in an inventory start at its real directory.
  */
-export async function newInventoryPath(given = 'inventory.ts'): Promise<string> {
-  const file = resolve(given)
+export async function newInventoryPath(path = 'inventory.ts'): Promise<string> {
+  const file = resolve(path)
   if (!/\.m?[jt]s$/.test(file))
     throw usageError(`${file} has no valid name for an inventory`, 'call it inventory.ts, or another name with .ts')
   if ((await lstat(file).catch(() => undefined)) !== undefined)
@@ -32,5 +32,5 @@ export async function createInventory(file: string, text: string, cluster: Clust
       tried: text,
       answered: 'why' in read ? read.why : JSON.stringify(read.cluster),
     })
-  createFile({ path: file, content: text, mode: 0o666 })
+  createFile({ path: file, content: text, publicMode: 0o666 })
 }

@@ -3,11 +3,12 @@ import { dirname } from 'node:path'
 
 import { writeFiles } from '#base/durable-files.ts'
 import { DeployError, exitCode } from '#base/errors.ts'
-import { decodeText, encodeLike } from '#base/text-file.ts'
+import { decodeText } from '#base/text-file.ts'
 import { unifiedDiff } from '#desired/unified-diff.ts'
+import { isJsonFile } from '#inventory/loading/json.ts'
 import { pathText } from '#inventory/mistakes/describe.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { editInventory, shown, type InventoryEdit } from '#inventory/source/edit.ts'
+import { editInventory, inventoryValueText, type InventoryEdit } from '#inventory/source/edit.ts'
 import type { FileEdit } from '#inventory/source/file-edit.ts'
 import { replacedLines } from '#inventory/source/replaced-lines.ts'
 import { stillNamed } from '#inventory/still-named.ts'
@@ -15,17 +16,24 @@ import { tryInventory } from '#inventory/trial.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
 
-/** `computed`: code computes the value, so the file was not edited, and the command has printed the edit to make. */
+/**
+ * An inventory is a TypeScript program, so code may compute the value that is to change. The outcome is then
+ * `computed`: the file is left alone, and the user is told which edit to make.
+ */
 type FileOutcome = { kind: 'edited'; cluster: Cluster } | { kind: 'computed' }
 /** `nothing`: the inventory has these values already. */
 export type InventoryOutcome = FileOutcome | { kind: 'nothing' }
 
 /** What an edit of the inventory needs of the session. */
 export interface Editing extends Pick<Session, 'cluster' | 'emit' | 'ask' | 'sharing'> {
-  /** What the command does to the cluster after the edit, if the same answer allows that too. */
+  /** What the command does to the cluster after the edit. If set, one question asks for consent to both. */
   purpose?: string
 }
 
+/**
+ * Sets values in the inventory file, with the user's consent. `leadsTo` gets the cluster that the edited file
+ * describes, and returns whether it is the intended one. `beforeWriting` runs once the user has agreed.
+ */
 export async function editInventoryFile(
   session: Editing,
   edits: readonly InventoryEdit[],
@@ -42,13 +50,15 @@ export async function editInventoryFile(
 }
 
 /**
- * Checks an edit of the inventory, shows its diff, asks the user and writes the file. If code computes the value, it
- * prints the edit that the user must make.
+ * Checks an edit of the inventory, shows its diff, asks the user and writes the file. If the edit cannot be made
+ * safely, it prints the instructions for the user (`change.toMake`) instead.
  */
 export async function changeInventoryFile(
   { cluster: { file }, emit, ask, sharing, purpose }: Editing,
   change: FileEdit,
 ): Promise<FileOutcome> {
+  // Administrators may share the inventory through the hosts. If another one has applied a newer inventory than this
+  // file, the run uses that one, and the edit changes its values instead of the file.
   const applied = await sharing?.editApplied(change)
   if (applied !== undefined) return { kind: 'edited', cluster: applied }
   const path = realpathSync(file)
@@ -70,8 +80,9 @@ export async function changeInventoryFile(
       message: `${file} was changed meanwhile; nothing was written`,
       next: 'run the same command again',
     })
-  writeFiles([{ path, content: encodeLike(before, edited.text), mode: statSync(path).mode & 0o777 }])
+  writeFiles([{ path, content: edited.text, publicMode: statSync(path).mode & 0o777 }])
   sharing?.inventoryEdited(edited.cluster)
+  // Warn of replaced values, such as an old address, that still appear elsewhere in the file.
   for (const { name, lines } of stillNamed(edited.text, change.outdated, edited.cluster))
     emit({ type: 'warning', message: `${file}: ${linesText(lines)} ${name}`, next: ['if this is outdated, edit it'] })
   return { kind: 'edited', cluster: edited.cluster }
@@ -83,11 +94,13 @@ async function tryEdit(
   { edit, toMake, leadsTo, insertsCode = false }: FileEdit,
   propose: (text: string) => Promise<void>,
 ): Promise<{ text: string; cluster: Cluster } | { why: string }> {
-  if (path.endsWith('.json')) return { why: 'the program that generates it would undo the edit; change its input' }
+  if (isJsonFile(path)) return { why: 'the program that generates it would undo the edit; change its input' }
   const source = decodeText(before, path)
   const edited = edit(source)
   if (edited.kind === 'computed') return edited
-  refuseUnwritable(path, toMake)
+  refuseUnwritableInventory(path, toMake)
+  // `tryInventory` imports the edited file, which runs it. So an edit that inserts code needs consent first. Other
+  // edits are proposed only once they are known to work.
   if (insertsCode) await propose(edited.text)
   const trial = await tryInventory(path, edited.text)
   if ('why' in trial) return { why: `the edited file would be invalid: ${trial.why}` }
@@ -97,7 +110,7 @@ async function tryEdit(
 }
 
 /** Also checks the directory, as the file is replaced with a new one. */
-export function refuseUnwritable(path: string, toMake: readonly string[]): void {
+export function refuseUnwritableInventory(path: string, toMake: readonly string[]): void {
   try {
     accessSync(path, constants.W_OK)
     accessSync(dirname(path), constants.W_OK | constants.X_OK)
@@ -113,8 +126,8 @@ export function refuseUnwritable(path: string, toMake: readonly string[]): void 
 }
 
 export function editText({ path, from, to }: InventoryEdit): string {
-  const now = from === undefined ? 'not set now' : `now ${shown(from)}`
-  return `set ${pathText(path)}: ${shown(to)} (${now})`
+  const currentText = from === undefined ? 'not set now' : `now ${inventoryValueText(from)}`
+  return `set ${pathText(path)}: ${inventoryValueText(to)} (${currentText})`
 }
 
 function linesText(lines: readonly number[]): string {

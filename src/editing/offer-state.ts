@@ -28,8 +28,8 @@ export function stateAdvice({ state }: { state?: StateOptions }): string {
   if (state === undefined)
     return "to let other controllers take over with a passphrase, add state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } }"
   const { passphrase } = state
-  const place = passphrase === 'prompt' ? '' : ` in ${'env' in passphrase ? passphrase.env : passphrase.file}`
-  return `the shared state needs a passphrase${place}; to get a good one: ${suggestAsIs`state passphrase --generate`}`
+  const sourceText = passphrase === 'prompt' ? '' : ` in ${'env' in passphrase ? passphrase.env : passphrase.file}`
+  return `the shared state needs a passphrase${sourceText}; to get a good one: ${suggestAsIs`state passphrase --generate`}`
 }
 
 const choices = 'yes, no, or the source of the passphrase: prompt, env:NAME or file:PATH'

@@ -8,7 +8,10 @@ import { withoutEdit, type ReplacedLines } from '#inventory/source/replaced-line
 import { withoutNode } from '#inventory/without-node.ts'
 import { changeInventoryFile, type Editing } from './edit.ts'
 
-/** If code creates the nodes, this returns `computed` and prints a warning with the edits that the user must make. */
+/**
+ * Deletes nodes from the inventory file. If code creates the nodes, this returns `computed` and prints a warning with
+ * the edits that the user must make.
+ */
 export async function removeFromInventory(
   session: Editing,
   nodes: readonly Node[],
@@ -17,16 +20,17 @@ export async function removeFromInventory(
 ): Promise<'edited' | 'computed'> {
   const { deliveries = [] } = session.cluster
   const isRemoved = ({ machine }: Delivery): boolean => nodes.some(({ name }) => name === machine.name)
-  // Without its node, a name in `deliver.to` would mean an SSH host. The last entry goes first, so that the others keep
-  // their indexes.
-  const listed = [...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([client, all]) =>
+  // Also delete the nodes from the machines that get client certificates (`deliver.to`): without its node, such a name
+  // would mean an SSH host. The last entry is deleted first, so that the others keep their indexes.
+  const deliveryPaths = [...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([client, all]) =>
     all
       .flatMap((each, index) => (isRemoved(each) ? [['tls', 'clients', client, 'deliver', 'to', index]] : []))
       .toReversed(),
   )
-  const paths = [...nodes.map(({ name }) => ['nodes', name]), ...listed]
-  const undelivered = { ...session.cluster, deliveries: deliveries.filter((each) => !isRemoved(each)) }
-  const desired = meaning(nodes.reduce((rest, { name }) => withoutNode(rest, name), undelivered))
+  const paths = [...nodes.map(({ name }) => ['nodes', name]), ...deliveryPaths]
+  const withoutTheirDeliveries = { ...session.cluster, deliveries: deliveries.filter((each) => !isRemoved(each)) }
+  // The edited file must describe exactly this cluster.
+  const expected = comparableText(nodes.reduce((rest, { name }) => withoutNode(rest, name), withoutTheirDeliveries))
   const { kind } = await changeInventoryFile(session, {
     edit: (source) =>
       paths.reduce<Edited>((last, path) => (last.kind === 'edited' ? removeFromSource(last.text, path) : last), {
@@ -41,19 +45,24 @@ export async function removeFromInventory(
       ...client.advertise,
       ...sans,
     ]),
-    leadsTo: (cluster) => meaning(cluster) === desired,
+    leadsTo: (cluster) => comparableText(cluster) === expected,
     isConfirmed,
     beforeWriting,
   })
   return kind
 }
 
-/** Everything in the inventory that matters for the hosts. */
-function meaning({ file: _, warnings: __, nodes, deliveries = [], ...cluster }: Cluster): string {
+/**
+ * Everything in the inventory that matters for the hosts. `found` is left out, as it is observed and not in the file.
+ */
+function comparableText({ file: _, warnings: __, nodes, deliveries = [], ...cluster }: Cluster): string {
   return JSON.stringify({ ...cluster, deliveries, nodes: nodes.map(({ found: ___, ...node }) => node) })
 }
 
-/** Restores the nodes that `removeFromInventory` has deleted. If this is impossible, prints the entries to add. */
+/**
+ * Restores the nodes that `removeFromInventory` has deleted, from the lines that it has replaced (`edit`). If this is
+ * impossible, prints the entries to add.
+ */
 export async function returnToInventory(
   session: Editing,
   removed: readonly Node[],
@@ -80,6 +89,7 @@ export async function returnToInventory(
     },
     toMake: absent.map((node) => `add ${node.name} to nodes again: ${nodeEntry(node.name, node)}`),
     outdated: [],
+    // The stored lines may be code, so the user must agree before the edited file is imported to check it.
     insertsCode: true,
     leadsTo: (cluster) =>
       absent.every((node) => cluster.nodes.some((each) => each.name === node.name && sameEndpoints(each, node))),

@@ -18,8 +18,8 @@ export async function afterEdits(
 }
 
 /**
- * The values from which the cluster was made. With shared state, they may be newer than those that its file has
- * exported.
+ * Returns the inventory values from which the cluster was resolved. With shared state, they may be newer than those
+ * that the inventory file exports.
  */
 export async function declaredValues({ state, file }: Cluster): Promise<unknown> {
   return state?.declared ?? (await readInventory(file)).inventory

@@ -5,31 +5,40 @@ import { DeployError, type ErrorFacts } from '#base/errors.ts'
 import { collectProbes, hostOf } from './observe.ts'
 import type { Wave } from './plan.ts'
 import type { Change, HostReading } from './playbook.ts'
-import type { Observer, Writer } from './run-context.ts'
+import type { Observer, WriteContext } from './run-context.ts'
 import { scriptFailure } from './script-failure.ts'
 
+/** The result of `apply`. `S` is the observed state of the cluster. */
 export interface Applied<S> {
-  /** The state of the hosts after the wave, read in the command that changed them. */
+  /** The state of each host after the changes, from read-only scripts (probes) that run in the same SSH command. */
   readings: Map<string, HostReading>
   failures: DeployError[]
   /** The optional changes that have failed. They are not among `failures`. */
   givenUp: Change<S>[]
 }
 
-/** `fence` is undefined only for scripts that take a lock of their own. */
-type Applier = Observer & { fence: Writer['fence'] | undefined }
+/**
+ * What `apply` needs of a run. `fence` names the lock that the run must still hold when a script starts. It is
+ * undefined only for scripts that take a lock of their own.
+ */
+type Applier = Observer & { fence: WriteContext['fence'] | undefined }
 
 let lastId = 0
 
-/** Applies a wave in parallel, with one command per host. A failed change stops only its own host's later changes. */
+/**
+ * Applies a wave, which is a batch of changes, to all its hosts in parallel. Each host gets one SSH command, whose
+ * blocks are the scripts of its changes and then the probes that read the result. A failed change stops only its own
+ * host's later changes.
+ */
 export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: number): Promise<Applied<S>> {
-  // Store the shared state before the wave, so that a failure is not reported as the failure of a host.
+  // Administrators may share `pki/` and the inventory through a copy on the hosts, which the `keeper` updates. Do that
+  // before the wave begins, or its failure would look like a failed change of one host.
   if (applier.fence?.keeper !== undefined) await applier.fence.keeper.beforeChange()
   const numbered = wave.map((change) => ({ change, id: `c${++lastId}` }))
   applier.emit({
     type: 'wave',
     number: waveNumber,
-    changes: numbered.map(({ change, id }) => ({ id, ...facts(change) })),
+    changes: numbered.map(({ change, id }) => ({ id, ...eventFields(change) })),
   })
   const byHost = Map.groupBy(numbered, ({ change }) => change.host)
   const limit = pLimit(applier.concurrency)
@@ -42,7 +51,7 @@ export async function apply<S>(applier: Applier, wave: Wave<S>, waveNumber: numb
   return applied
 }
 
-interface Numbered<S> {
+interface NumberedChange<S> {
   change: Change<S>
   id: string
 }
@@ -50,23 +59,24 @@ interface Numbered<S> {
 async function applyToHost<S>(
   applier: Applier,
   name: string,
-  changes: Numbered<S>[],
+  changes: NumberedChange<S>[],
   applied: Applied<S>,
 ): Promise<void> {
   const probes = collectProbes(applier.probes(name))
-  let current = 0
+  let currentIndex = 0
   let begunMs: number | undefined
-  let done = 0
+  let succeededCount = 0
 
-  function end({ change, id }: Numbered<S>, failed?: ErrorFacts): void {
+  function reportEnd({ change, id }: NumberedChange<S>, failure?: ErrorFacts): void {
     const durationMs = begunMs === undefined ? 0 : Math.round(performance.now() - begunMs)
     const about = { type: 'change-end', id, host: name, what: change.what } as const
-    if (failed === undefined) return applier.emit({ ...about, outcome: 'done', durationMs })
-    const { cause: _, ...error } = failed
+    if (failure === undefined) return applier.emit({ ...about, outcome: 'done', durationMs })
+    const { cause: _, ...error } = failure
     applier.emit({ ...about, outcome: 'failed', durationMs, error })
-    if (change.optional === undefined) return void applied.failures.push(new DeployError(failed))
+    if (change.optional === undefined) return void applied.failures.push(new DeployError(failure))
+    // The failure of an optional change is only a warning.
     applied.givenUp.push(change)
-    const cause = failed.answered === undefined ? failed.message : `${failed.message} (${failed.answered})`
+    const cause = failure.answered === undefined ? failure.message : `${failure.message} (${failure.answered})`
     applier.emit({
       type: 'warning',
       host: name,
@@ -75,10 +85,10 @@ async function applyToHost<S>(
     })
   }
 
-  function progress(at: { state: string } | { done: number; total: number; unit: 'bytes' }): void {
-    const numbered = changes[current]
+  function progress(report: { state: string } | { done: number; total: number; unit: 'bytes' }): void {
+    const numbered = changes[currentIndex]
     if (numbered === undefined) return
-    applier.emit({ type: 'progress', id: numbered.id, host: name, what: numbered.change.what, ...at })
+    applier.emit({ type: 'progress', id: numbered.id, host: name, what: numbered.change.what, ...report })
   }
 
   try {
@@ -92,13 +102,18 @@ async function applyToHost<S>(
       onBlock: (index, phase, code) => {
         const numbered = changes[index]
         if (numbered === undefined) return
-        current = index
+        currentIndex = index
         if (phase === 'begin') {
           begunMs = performance.now()
-          applier.emit({ type: 'change-begin', id: numbered.id, ...facts(numbered.change), ...diffOf(numbered.change) })
+          applier.emit({
+            type: 'change-begin',
+            id: numbered.id,
+            ...eventFields(numbered.change),
+            ...diffField(numbered.change),
+          })
         } else if (code === 0) {
-          done++
-          end(numbered)
+          succeededCount++
+          reportEnd(numbered)
         }
       },
       onLine: (index, line) => {
@@ -109,39 +124,42 @@ async function applyToHost<S>(
       onProgress: (done, total) => progress({ done, total, unit: 'bytes' }),
       onUpload: (done, total) => {
         // Files are sent before their change begins.
-        if (changes[current]?.change.script.files !== undefined) progress({ done, total, unit: 'bytes' })
+        if (changes[currentIndex]?.change.script.files !== undefined) progress({ done, total, unit: 'bytes' })
       },
     })
+    // `onBlock` has reported the changes that succeeded. A failure is reported only now, as that needs the output.
     const failedAt = result.blocks.findIndex((block, index) => index < changes.length && block.code !== 0)
-    const [failed, block] = [changes[failedAt], result.blocks[failedAt]]
+    const failed = changes[failedAt]
+    const block = result.blocks[failedAt]
     if (failed === undefined || block === undefined) {
       applied.readings.set(name, probes.reading(result, changes.length))
       return
     }
     const { change } = failed
     const output = { ...block, stderr: result.stderr }
-    end(failed, change.explain?.(output) ?? scriptFailure(name, change.what, output))
+    reportEnd(failed, change.explain?.(output) ?? scriptFailure(name, change.what, output))
   } catch (error) {
-    const numbered = changes[current]
+    const numbered = changes[currentIndex]
     if (numbered === undefined || applier.signal.aborted) throw error
-    // The changes succeeded, and only the reading that follows them is lost.
-    if (done === changes.length) applied.readings.set(name, { kind: 'unreachable', error: error as Error })
-    else end(numbered, factsOf(error, name, numbered.change.what))
+    // If all changes succeeded, only the probes after them failed. Report the host as unreachable, not a change as
+    // failed.
+    if (succeededCount === changes.length) applied.readings.set(name, { kind: 'unreachable', error: error as Error })
+    else reportEnd(numbered, errorFacts(error, name, numbered.change.what))
   }
 }
 
-function factsOf(error: unknown, name: string, what: string): ErrorFacts {
+function errorFacts(error: unknown, name: string, what: string): ErrorFacts {
   if (!(error instanceof DeployError))
     return { message: error instanceof Error ? error.message : String(error), host: name, tried: what, cause: error }
   const { code, message, host = name, tried = what, answered, next, exitCode } = error
   return { code, message, host, tried, answered, next, exitCode }
 }
 
-function facts<S>({ host, what, why, takesDown }: Change<S>) {
+function eventFields<S>({ host, what, why, takesDown }: Change<S>) {
   return { host, what, why, takesDown }
 }
 
-function diffOf<S>(change: Change<S>): { diff?: string } {
+function diffField<S>(change: Change<S>): { diff?: string } {
   const diff = withoutNewFiles(change.diff)
   return diff === undefined ? {} : { diff }
 }

@@ -1,9 +1,9 @@
 /**
  * What a command does to a cluster.
- * - `reads`: it changes no member, and ends with its own output instead of a summary.
- * - `repairs`: it starts, stops or recovers members, so no side feature may stop it.
- * - `renews`: it issues or replaces certificates, and applies nothing else of the inventory.
- * - `changes`: all others.
+ * - `reads`: changes no member, and ends with its own output instead of a summary.
+ * - `repairs`: starts, stops or recovers members. A failure of an optional feature, such as backups, must not stop it.
+ * - `renews`: issues or replaces certificates, and applies nothing else of the inventory.
+ * - `changes`: all other commands.
  */
 export type CommandKind = 'reads' | 'repairs' | 'renews' | 'changes'
 
@@ -15,27 +15,31 @@ export interface CommandTraits {
   /** The command waits only this long for a host that is switched off. */
   connectMs?: number
   /**
-   * Whether a changed or revoked host key stops the command. If not, that host is only unreachable. By default, such a
-   * key stops the kind `changes`, because repairs and renewals must work without one host. So must a change that
-   * needs only one member, or most hosts.
+   * Whether a changed or revoked SSH host key stops the command. If false, that host only counts as unreachable. The
+   * default is true only for the kind `changes`, because repairs and renewals must work without one host. Set it to
+   * false for a change that needs only one member, or a majority of the hosts.
    */
   stopsAtWrongKey?: boolean
-  /** Its user is working on the inventory, so it prints the warnings about that file. */
+  /** The command prints the warnings about the inventory, because users run it while they edit that file. */
   warnsOfInventory?: true
-  /** Its only purpose is to apply the local inventory, or to show what that would change. */
+  /** The command only applies the local inventory, or shows what applying it would change. */
   inventory?: 'applies' | 'previews'
-  /** It writes files of the user, so their diffs are shown without `--verbose` too. */
+  /** The command edits the user's files, so it shows their diffs even without `--verbose`. */
   showsDiffs?: true
-  /** Its arguments may hold secrets, so the history keeps only these options. */
+  /** The arguments may hold secrets, so the history of commands keeps only the options that match. */
   recordsOnly?: RegExp
   /**
-   * How it uses the shared state, which by default is fetched first and stored with the first change.
-   * - `with the first probe`: scripts run the command often, so the check for a newer state takes no round trip.
-   * - `required`: a warning is not enough, as the command runs unattended, or would misjudge an old `pki/`.
-   * - `proven first`: it changes `pki/` before any stage that would check whether the state can be stored.
-   * - `checked first`: the same, but it may have nothing to do, so the command itself calls `provePassphrase`.
-   * - `locked`: its result leaves the controller, although it changes no host.
-   * - `own`: it works on the state itself.
+   * How the command uses the shared state, the copy of `pki/` and the inventory that controllers exchange through the
+   * hosts. By default, the state is fetched first and stored with the first change.
+   * - `with the first probe`: the check for a newer state runs with the first probe. This saves a round trip for a
+   *   command that scripts run often.
+   * - `required`: a failed fetch is an error, as the command runs unattended, or would misjudge an old `pki/`.
+   * - `proven first`: check at the start that the state can be stored and that its passphrase is right, as the command
+   *   changes `pki/` before any stage.
+   * - `checked first`: like `proven first`, but without the slow test of the passphrase. The command may have nothing
+   *   to do, so it calls `provePassphrase` itself once it has work.
+   * - `locked`: the command takes the locks although it changes no host, because its result leaves the controller.
+   * - `own`: the command manages the shared state itself.
    */
   sharedState?: 'with the first probe' | 'required' | 'proven first' | 'checked first' | 'locked' | 'own'
 }

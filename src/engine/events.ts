@@ -9,7 +9,7 @@ export type RunEvent =
   | { type: 'run-end'; exitCode: number; summary: RunSummary }
   | { type: 'stage-begin'; stage: string }
   | { type: 'stage-end'; stage: string; outcome: 'reached' | 'failed' | 'paused' }
-  /** The next step of an operation that has a record. */
+  /** The next step of an operation: a command that can resume, because it writes a record of its arguments. */
   | { type: 'operation-step'; operation: string; step: OperationStep }
   | { type: 'observe-begin'; hosts: string[] }
   | { type: 'observe-end'; hosts: { host: string; reached: boolean; durationMs: number }[] }
@@ -17,6 +17,7 @@ export type RunEvent =
   | { type: 'lock-released'; hosts: string[] }
   | { type: 'record-written'; operation: string }
   | { type: 'record-removed'; operation: string }
+  /** A batch of changes that are applied together. `takesDown` names the member that cannot serve during a change. */
   | { type: 'wave'; number: number; changes: ({ why: string; takesDown?: string | undefined } & ChangeFacts)[] }
   | ({ type: 'change-begin'; why: string; diff?: string; takesDown?: string | undefined } & ChangeFacts)
   | ({
@@ -36,6 +37,7 @@ export type RunEvent =
    * `stateChanged` means that the note reports a change in `pki/`.
    */
   | { type: 'note'; message: string; diff?: string; lines?: string[]; stateChanged?: true }
+  /** An SSH command has ended. */
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }
   | { type: 'pause'; stage: string; message: string }
   /** Why the run failed. Only `--json` prints this event; for people, the error is printed as text. */
@@ -60,6 +62,7 @@ export interface RunSummary {
   pausedAfter?: string
   /** A note has reported a change in `pki/`, so the run has changed something even if no host has changed. */
   stateChanged?: true
+  /** The number of SSH commands, by host. */
   commands: Record<string, number>
   bytesSent: Record<string, number>
 }

@@ -3,8 +3,8 @@ import type { Emit } from './events.ts'
 import type { HostReading } from './playbook.ts'
 
 /**
- * Keeps the locks between the parts of an operation, such as its checks, its snapshot and its stages. So no other run
- * can act in between, and a later part needs no command for its locks.
+ * Keeps the host locks between the parts of an operation, such as its checks, its snapshot and its stages. No other run
+ * can then act between two parts, and a later part saves the SSH command that takes the locks.
  */
 export class KeptLocks {
   readonly #emit: Emit
@@ -17,7 +17,9 @@ export class KeptLocks {
     this.#emit = emit
   }
 
+  /** Keeps locks while `operation` runs. If calls are nested, only the outermost one releases them. */
   async during<T>(operation: () => Promise<T>): Promise<T> {
+    if (this.#isKeeping) return operation()
     this.#isKeeping = true
     try {
       return await operation()
@@ -26,7 +28,10 @@ export class KeptLocks {
     }
   }
 
-  /** Ends the keeping after the last change. What follows, such as a download, may take hours. */
+  /**
+   * Releases the locks and stops keeping them. Call it after the last change: later work, such as a download, may take
+   * hours.
+   */
   async end(): Promise<void> {
     this.#isKeeping = false
     await this.release()
@@ -38,7 +43,7 @@ export class KeptLocks {
     for (const [host, lock] of locks) {
       const key = keyOf(host)
       this.#idle.set(key, { host: host.name, lock })
-      // The next part takes a lost lock again, or reports its host.
+      // If an idle lock is lost, forget it. The next part then takes it again, or reports its host.
       void lock.lost.then(async () => {
         if (this.#idle.get(key)?.lock !== lock) return
         this.#idle.delete(key)
@@ -48,16 +53,16 @@ export class KeptLocks {
     return true
   }
 
-  /** Keeps the last readings of a part's stages, until the next part takes the locks. */
+  /** Keeps the readings, which are what a part has last read from each host, so that the next part may reuse them. */
   keepReadings(readings: ReadonlyMap<string, HostReading>): void {
     this.#readings = readings
   }
 
-  /** Returns those that are less than a second old. */
+  /** Returns the kept readings that are less than a second old, and forgets all of them. */
   takeReadings(): Map<string, HostReading> {
     const all = [...this.#readings]
     this.#readings = new Map()
-    return new Map(all.filter(([, each]) => each.kind === 'read' && Date.now() - each.endedAtMs < 1000))
+    return new Map(all.filter(([, each]) => each.kind === 'read' && Date.now() - each.endedAtMs < maxReadingAgeMs))
   }
 
   /** Hands the kept locks of these hosts to the next part. */
@@ -68,7 +73,8 @@ export class KeptLocks {
       if (idle !== undefined) kept.set(host, idle.lock)
       this.#idle.delete(keyOf(host))
     }
-    // A further host may be the machine of a kept lock, under another name or address.
+    // A host without a kept lock may be an already locked machine under another name or address. Release the other idle
+    // locks, so that this run does not block itself.
     if (kept.size < hosts.length) await this.release()
     return kept
   }
@@ -80,6 +86,8 @@ export class KeptLocks {
     if (idle.length > 0) this.#emit({ type: 'lock-released', hosts: idle.map(({ host }) => host) })
   }
 }
+
+const maxReadingAgeMs = 1000
 
 /** Features wrap a host in other objects, so its identity cannot be the key. */
 function keyOf({ name, target }: Host): string {

@@ -4,65 +4,90 @@ import { combineErrors, DeployError, DeployErrors } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { apply } from './apply.ts'
 import type { Emit } from './events.ts'
-import { endIntent, writeRecord } from './intent.ts'
+import { endRecord, writeRecord } from './located-record.ts'
 import type { Locks } from './locks.ts'
 import { observe } from './observe.ts'
 import { narrow, nextWave, stageAt, type Wave } from './plan.ts'
 import type { Change, HostReading, Occasion, Probe, Stage, Step, Provider } from './playbook.ts'
 import { refuse, refuseUnlessAllowed } from './refuse.ts'
-import type { Outcome, RunContext } from './run-context.ts'
+import type { RunOutcome, RunContext } from './run-context.ts'
 
-/** Applies the stages while this run holds the locks of all hosts. */
+/**
+ * The main loop of the engine, which runs while the locks of all hosts are held. It checks the hosts, writes the
+ * operation record, and resumes after the last stage that is already reached. In each stage, it plans a wave of
+ * changes, applies it and reads the hosts again, until the steps need no more changes.
+ *
+ * - A stage is an intermediate state of the cluster, and its steps compute the changes that lead there.
+ * - A wave is a batch of changes that are applied together.
+ * - A reading is the output of the probes, the scripts that read a host.
+ * - The operation record is the file that marks a command as unfinished.
+ * - The provider has all knowledge of etcd: the probes, the checks and the desired state.
+ * - `W` is the desired state, `S` the observed state, and `T` the target of a stage.
+ */
 export async function runLocked<W, S, T>(
   stages: readonly Stage<W, S, T>[],
   provider: Provider<W, S, T>,
   context: RunContext,
   { readings }: Locks,
-): Promise<Outcome<S>> {
+): Promise<RunOutcome<S>> {
   /** Hosts that must be read again, as the last wave may have changed them. */
   const stale = new Set([...context.connections.keys()].filter((host) => !readings.has(host)))
-  const fitForQuorumCheck = new WeakSet(readings.values())
+  /**
+   * The readings that include the facts for the quorum check. Readings for the occasion `'during changes'` are cheaper,
+   * and lack them.
+   */
+  const readingsForQuorumCheck = new WeakSet(readings.values())
   /** Hosts on which an optional change has failed. */
-  const givenUp = new Set<string>()
-  let waves = 0
+  const optionalFailedHosts = new Set<string>()
+  let waveNumber = 0
 
   await refresh('before changes')
   await provider.readMore?.(readings, context)
   refuse(context, provider.check(observed()))
-  const desired = await prepare()
-  const { intent } = context
+  const desiredAtStart = await prepare()
+  const { locatedRecord } = context
   const atStart = observed()
-  if (intent !== undefined) await writeRecord(intent, context, (host, path) => provider.textOn?.(atStart, host, path))
-  const first = stageAt(stages, desired, atStart)
-  for (let index = first; index < stages.length; index++) {
+  if (locatedRecord !== undefined)
+    await writeRecord(locatedRecord, context, (host, path) => provider.textOn?.(atStart, host, path))
+  const resumeIndex = stageAt(stages, desiredAtStart, atStart)
+  for (let index = resumeIndex; index < stages.length; index++) {
     const stage = stages[index] as Stage<W, S, T>
-    const begun = index === first && stage.begun?.(desired, observed()) === true
-    const before = stages[index - 1]
-    if (before?.pause !== undefined && !begun) {
-      const isPassed = passesPause(before, index === first)
-      if (!((await context.atPause?.(isPassed)) ?? isPassed)) return pausedAt(before)
+    const wasBegunEarlier = index === resumeIndex && stage.begun?.(desiredAtStart, observed()) === true
+    const previous = stages[index - 1]
+    // A stage may end with a pause, in which the user must act. If an earlier run has begun the next stage, that pause
+    // is over.
+    if (previous?.pause !== undefined && !wasBegunEarlier) {
+      const userContinues = passesPause(previous, index === resumeIndex)
+      // The command may do the user's work at the pause itself (`atPause`), and then decides whether to continue.
+      if (!((await context.atPause?.(userContinues)) ?? userContinues)) return pausedAt(previous)
     }
-    await reach(stage)
+    await runStage(stage)
   }
   for (const { optional } of stages) if (optional !== undefined) await tryOptional(optional)
-  if (intent !== undefined && intent.stays !== true) await endIntent(intent, context)
+  // The operation is finished, unless the user must still edit the inventory (`stays`).
+  if (locatedRecord !== undefined && locatedRecord.stays !== true) await endRecord(locatedRecord, context)
   return { observed: observed() }
 
-  async function reach(stage: Stage<W, S, T>): Promise<void> {
+  async function runStage(stage: Stage<W, S, T>): Promise<void> {
     const { emit } = context
+    const isIncomplete = (): boolean => stage.isComplete?.(desiredAtStart, observed()) === false
+    // Some stages may fail without stopping the run, and are then incomplete. If such a stage has no change to try,
+    // print nothing: its name describes its result, so the heading alone would read as a success.
+    if (isIncomplete() && nextWave(activeSteps(stage), desiredAtStart, observed()).length === 0) return
     emit({ type: 'stage-begin', stage: stage.name })
     try {
-      await waveAfterWave(stage)
-      emit({ type: 'stage-end', stage: stage.name, outcome: 'reached' })
+      await applyWavesUntilDone(stage)
+      emit({ type: 'stage-end', stage: stage.name, outcome: isIncomplete() ? 'failed' : 'reached' })
     } catch (error) {
       emit({ type: 'stage-end', stage: stage.name, outcome: 'failed' })
       throw error
     }
   }
 
+  /** Runs the steps of an optional feature, such as backups, and turns their failures into warnings. */
   async function tryOptional({ steps, what, next }: NonNullable<Stage<W, S, T>['optional']>): Promise<void> {
     try {
-      await waveAfterWave({ ...stages.at(-1), name: what, steps, reached: () => true })
+      await applyWavesUntilDone({ ...stages.at(-1), name: what, steps, reached: () => true })
     } catch (error) {
       if (context.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
       for (const { host, message, answered } of error instanceof DeployErrors ? error.problems : [error]) {
@@ -72,77 +97,97 @@ export async function runLocked<W, S, T>(
     }
   }
 
-  async function waveAfterWave(stage: Stage<W, S, T>): Promise<void> {
-    const applied = new Map<string, number>()
+  async function applyWavesUntilDone(stage: Stage<W, S, T>): Promise<void> {
+    const attempts = new Map<string, number>()
     let waits = 0
     for (;;) {
       context.signal.throwIfAborted()
       const { wave, desired } = await plan(stage)
       if (wave.length === 0) {
         if (stage.waitUntilReached !== true || stage.reached(desired, observed())) return
+        // Steps also return no change while no member is healthy, as in an election. So wait, and read the hosts again.
         if (++waits === maxWaits) throw notReached(stage.name)
+        // An abort only ends the sleep here; the top of the loop throws it.
         await sleep(waitMs, undefined, { signal: context.signal }).catch(() => {})
         markStale()
         continue
       }
+      // A change that takes a member down must pass the quorum check first.
       const down = wave.find((change) => change.takesDown !== undefined)
       if (down !== undefined && !(await isAllowed(down, desired))) continue
-      await applyFrom(observed(), wave, { stage, desired, applied, readsAll: false })
+      await applyFrom(observed(), wave, { stage, desired, attempts, hasSkippedReading: false })
     }
   }
 
-  /** Applies the wave. If it tests itself, and so does the predicted next one, that follows without a reading. */
+  /**
+   * Applies the wave. If this wave and the predicted next one verify their own results and need no fresh readings, the
+   * next one follows without reading the hosts in between.
+   */
   async function applyFrom(state: S, wave: Wave<S>, run: StageRun<W, S, T>): Promise<void> {
-    for (const change of wave) countAttempt(run.applied, change)
+    for (const change of wave) countAttempt(run.attempts, change)
     const predicted = wave.reduce((before, change) => change.predict(before), state)
-    const next = nextWave(stepsOf(run.stage), run.desired, predicted)
-    if (next.length > 0 && [...wave, ...next].every((change) => change.testsItself === true && !isGuarded(change))) {
+    const next = nextWave(activeSteps(run.stage), run.desired, predicted)
+    if (
+      next.length > 0 &&
+      [...wave, ...next].every((change) => change.testsItself === true && !needsFreshReadings(change))
+    ) {
       await applyWave(wave, 'during changes', 'no host')
       context.signal.throwIfAborted()
-      return applyFrom(predicted, next, { ...run, readsAll: true })
+      return applyFrom(predicted, next, { ...run, hasSkippedReading: true })
     }
     const stopFollows = next.some(({ takesDown }) => takesDown !== undefined)
-    const reads = run.readsAll || next.length === 0 || stopFollows ? 'all hosts' : 'its hosts'
+    const reads = run.hasSkippedReading || next.length === 0 || stopFollows ? 'all hosts' : 'its hosts'
     await applyWave(wave, stopFollows ? 'before a stop' : 'during changes', reads)
   }
 
-  function stepsOf({ steps }: Stage<W, S, T>): Step<W, S>[] {
+  /**
+   * The steps without changes for hosts outside `--on`, and without optional changes for a host where one has failed.
+   */
+  function activeSteps({ steps }: Stage<W, S, T>): Step<W, S>[] {
     return narrow(steps, context.on).map((step) => ({
       ...step,
-      next: (wanted, state) =>
-        step.next(wanted, state).filter(({ host, optional }) => optional === undefined || !givenUp.has(host)),
+      next: (desiredState, state) =>
+        step
+          .next(desiredState, state)
+          .filter(({ host, optional }) => optional === undefined || !optionalFailedHosts.has(host)),
     }))
   }
 
   /** Plans the next wave. If that takes a member down, all hosts are read again and the wave is planned again. */
   async function plan(stage: Stage<W, S, T>): Promise<{ wave: Wave<S>; desired: W }> {
-    const checked = async (): Promise<{ wave: Wave<S>; desired: W }> => {
+    const checkAndPlan = async (): Promise<{ wave: Wave<S>; desired: W }> => {
       await provider.readMore?.(readings, context)
       // The steps ignore unreachable hosts, so without this check the run would succeed without them.
       refuse(context, provider.check(observed()))
       const prepared = await prepare(stage)
       const desired = stage.desired?.(prepared, observed()) ?? prepared
-      return { desired, wave: nextWave(stepsOf(stage), desired, observed()) }
+      return { desired, wave: nextWave(activeSteps(stage), desired, observed()) }
     }
-    const planned = await checked().catch(async (error: unknown) => {
-      // The last wave may have changed a host since it was read, for example a member that was about to write its first
-      // files.
+    const planned = await checkAndPlan().catch(async (error: unknown) => {
+      // The check may have failed on a stale reading, for example of a member that was about to write its first files.
+      // Read those hosts again and retry once.
       if (!(error instanceof DeployError) || stale.size === 0) throw error
       await refresh()
-      return checked()
+      return checkAndPlan()
     })
-    const takesDown = planned.wave.some(isGuarded)
-    const isOld = (reading: HostReading | undefined): boolean =>
-      reading?.kind !== 'read' || !fitForQuorumCheck.has(reading) || Date.now() - reading.endedAtMs > guardedReadingMs
-    if (takesDown) markStale(isOld)
-    if ((planned.wave.length > 0 && !takesDown) || stale.size === 0) return planned
-    await refresh(takesDown ? 'before a stop' : 'during changes')
-    const again = await checked()
-    // The new readings may show a need to stop a member, for which they lack facts.
-    return !takesDown && again.wave.some(isGuarded) ? plan(stage) : again
+    const needsFresh = planned.wave.some(needsFreshReadings)
+    const isUnfitForQuorumCheck = (reading: HostReading | undefined): boolean =>
+      reading?.kind !== 'read' ||
+      !readingsForQuorumCheck.has(reading) ||
+      Date.now() - reading.endedAtMs > maxReadingAgeMs
+    if (needsFresh) markStale(isUnfitForQuorumCheck)
+    // An ordinary wave may be planned from stale readings. An empty wave may not, as it would end the stage.
+    if ((planned.wave.length > 0 && !needsFresh) || stale.size === 0) return planned
+    await refresh(needsFresh ? 'before a stop' : 'during changes')
+    const again = await checkAndPlan()
+    // If the new readings show that a member must stop, plan again: they lack the facts for the quorum check.
+    return !needsFresh && again.wave.some(needsFreshReadings) ? plan(stage) : again
   }
 
-  /** Returns false if the user was asked: the hosts may have changed meanwhile, so the wave must be planned again. */
+  /**
+   * Runs the quorum check, and throws if the member must not go down. Returns false if the user had to allow downtime:
+   * the hosts may have changed during the question, so the caller must plan the wave again.
+   */
   async function isAllowed(change: Change<S>, desired: W): Promise<boolean> {
     const refusal = provider.guard(change, desired, observed())
     if (refusal === undefined) return true
@@ -154,38 +199,42 @@ export async function runLocked<W, S, T>(
     return false
   }
 
-  /** All hosts must be read again before a member goes down, and at the end. */
+  /**
+   * Applies one wave, and then probes the hosts that `reads` selects. Callers select all hosts before a member goes
+   * down, and at the end of a stage.
+   */
   async function applyWave(wave: Wave<S>, when: Occasion, reads: 'all hosts' | 'its hosts' | 'no host'): Promise<void> {
     const probes = (host: string): Probe[] => (reads === 'no host' ? [] : provider.probes(host, when))
-    waves++
+    waveNumber++
     markStale()
-    const outside = [...context.connections.keys()].filter((name) => wave.every(({ host }) => host !== name))
-    let others: Promise<Map<string, HostReading>> | undefined
-    let running = wave.length
-    const record = recordChanged(wave)
+    const hostsOutsideWave = [...context.connections.keys()].filter((name) => wave.every(({ host }) => host !== name))
+    let otherReadings: Promise<Map<string, HostReading>> | undefined
+    let unfinishedChanges = wave.length
+    const emitAndTrack = trackingChangedHosts(wave)
     const emit: Emit = (event) => {
-      record(event)
-      if (event.type !== 'change-end' || event.outcome !== 'done' || --running > 0) return
-      if (reads !== 'all hosts' || outside.length === 0) return
+      emitAndTrack(event)
+      // Start to read the other hosts as soon as the last change has succeeded, in parallel with the wave's own probes.
+      if (event.type !== 'change-end' || event.outcome !== 'done' || --unfinishedChanges > 0) return
+      if (reads !== 'all hosts' || hostsOutsideWave.length === 0) return
       // Read only the hosts outside the wave. The others are read by the command that changes them.
-      others = observe({ ...context, probes }, outside)
-      // Awaited after the wave, which may fail first.
-      others.catch(() => {})
+      otherReadings = observe({ ...context, probes }, hostsOutsideWave)
+      // Avoid an unhandled rejection if the wave fails before this promise is awaited.
+      otherReadings.catch(() => {})
     }
-    const applied = await apply({ ...context, emit, probes }, wave, waves)
-    if (reads !== 'no host') keep([...applied.readings, ...((await others) ?? [])], when)
+    const applied = await apply({ ...context, emit, probes }, wave, waveNumber)
+    if (reads !== 'no host') storeReadings([...applied.readings, ...((await otherReadings) ?? [])], when)
     for (const { takesDown } of wave) if (takesDown !== undefined) context.restarted.add(takesDown)
-    for (const { host } of applied.givenUp) givenUp.add(host)
+    for (const { host } of applied.givenUp) optionalFailedHosts.add(host)
     const { failures } = applied
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
   }
 
   /** Counts a host as changed as soon as a change begins, as an interrupted change may have taken effect. */
-  function recordChanged(wave: Wave<S>): Emit {
+  function trackingChangedHosts(wave: Wave<S>): Emit {
     const { emit, changed } = context
-    const waits = new Set(wave.filter(({ waits: only }) => only === true).map(({ host, what }) => `${host}: ${what}`))
+    const onlyWaiting = new Set(wave.filter(({ waits }) => waits === true).map(({ host, what }) => `${host}: ${what}`))
     return (event) => {
-      if (event.type === 'change-begin' && !waits.has(`${event.host}: ${event.what}`)) changed.add(event.host)
+      if (event.type === 'change-begin' && !onlyWaiting.has(`${event.host}: ${event.what}`)) changed.add(event.host)
       emit(event)
     }
   }
@@ -200,14 +249,14 @@ export async function runLocked<W, S, T>(
 
   async function refresh(when: Occasion = 'during changes'): Promise<void> {
     if (stale.size > 0)
-      keep(await observe({ ...context, probes: (host) => provider.probes(host, when) }, [...stale]), when)
+      storeReadings(await observe({ ...context, probes: (host) => provider.probes(host, when) }, [...stale]), when)
   }
 
-  function keep(fresh: Iterable<[string, HostReading]>, when: Occasion): void {
+  function storeReadings(fresh: Iterable<[string, HostReading]>, when: Occasion): void {
     for (const [host, reading] of fresh) {
       readings.set(host, reading)
       stale.delete(host)
-      if (when !== 'during changes') fitForQuorumCheck.add(reading)
+      if (when !== 'during changes') readingsForQuorumCheck.add(reading)
     }
   }
 
@@ -224,14 +273,15 @@ export async function runLocked<W, S, T>(
   }
 
   /** `--continue` passes only the current pause, and only if an earlier run has printed what to do there. */
-  function passesPause(stage: Stage<W, S, T>, first: boolean): boolean {
-    const { pauses, intent } = context
+  function passesPause(stage: Stage<W, S, T>, isCurrentPause: boolean): boolean {
+    const { pauses, locatedRecord } = context
     if (pauses === 'all') return true
-    return pauses === 'next' && first && intent?.operation.told.includes(stage.name) === true
+    // `told` lists the stages whose instructions were printed.
+    return pauses === 'next' && isCurrentPause && locatedRecord?.operation.told.includes(stage.name) === true
   }
 
   /** The command prints the instructions for this pause. Then `recordPause` allows `--continue` to pass it. */
-  function pausedAt({ name, pause = '' }: Stage<W, S, T>): Outcome<S> {
+  function pausedAt({ name, pause = '' }: Stage<W, S, T>): RunOutcome<S> {
     context.emit({ type: 'pause', stage: name, message: pause })
     return { observed: observed(), pausedAt: { stage: name, message: pause } }
   }
@@ -241,27 +291,27 @@ interface StageRun<W, S, T> {
   stage: Stage<W, S, T>
   desired: W
   /** How often each change has been applied. */
-  applied: Map<string, number>
+  attempts: Map<string, number>
   /** An earlier wave has changed hosts without reading them. */
-  readsAll: boolean
+  hasSkippedReading: boolean
 }
 
-/** The quorum check needs readings that are not older than this. Downloads and questions take longer. */
-const guardedReadingMs = 2000
+/** The quorum check accepts no older readings. So after a download or a question, the hosts are read again. */
+const maxReadingAgeMs = 2000
 
 /** Long enough for an election, which takes one or two seconds. */
 const maxWaits = 10
 const waitMs = 1000
 
-function isGuarded<S>({ takesDown, needsFreshReading }: Change<S>): boolean {
+function needsFreshReadings<S>({ takesDown, needsFreshReading }: Change<S>): boolean {
   return takesDown !== undefined || needsFreshReading === true
 }
 
 /** Stops the run if a change is needed a third time, as it evidently does not work. */
-function countAttempt<S>(applied: Map<string, number>, change: Change<S>): void {
+function countAttempt<S>(attempts: Map<string, number>, change: Change<S>): void {
   const key = `${change.host}: ${change.what}`
-  const times = (applied.get(key) ?? 0) + 1
-  applied.set(key, times)
+  const times = (attempts.get(key) ?? 0) + 1
+  attempts.set(key, times)
   if (times <= 2) return
   throw new DeployError({
     message: `${change.what}: applied twice, but the difference remains`,
@@ -275,7 +325,7 @@ function countAttempt<S>(applied: Map<string, number>, change: Change<S>): void 
   })
 }
 
-/** A stage needs a healthy member that accepts its change, but found none in time. */
+/** The error for a stage that has found no healthy member to accept its change in time. */
 function notReached(stage: string): DeployError {
   return new DeployError({
     message: `stage not reached: ${stage}`,

@@ -4,7 +4,7 @@ import type { Connection, Host, RunResult, Script } from '#host/host.ts'
 import type { HostReading, Probe, ProbeOutput, Provider } from './playbook.ts'
 import type { Observer } from './run-context.ts'
 
-/** Runs all probes on all hosts in parallel, with one command per host. */
+/** Runs all probes on all hosts in parallel, with one command per host. A probe is a script that only reads. */
 export async function observe(observer: Observer, hosts: readonly string[]): Promise<Map<string, HostReading>> {
   observer.emit({ type: 'observe-begin', hosts: [...hosts] })
   const limit = pLimit(observer.concurrency)
@@ -51,7 +51,7 @@ async function observeHost(observer: Observer, name: string): Promise<HostReadin
   }
 }
 
-export interface Collector {
+export interface ProbeCollector {
   blocks: Script[]
   onLine(index: number, line: string): void
   /** `from`: the index of the first probe among the blocks of the command. */
@@ -59,13 +59,13 @@ export interface Collector {
 }
 
 /** Collects the output of probes, which may follow other blocks in the same command. */
-export function collectProbes(probes: readonly Probe[]): Collector {
+export function collectProbes(probes: readonly Probe[]): ProbeCollector {
   const startedAtMs = Date.now()
-  const firstLines = new Map<number, number>()
+  const firstLineTimesMs = new Map<number, number>()
   return {
     blocks: probes.map((probe) => probe.script),
     onLine: (index) => {
-      if (!firstLines.has(index)) firstLines.set(index, Date.now())
+      if (!firstLineTimesMs.has(index)) firstLineTimesMs.set(index, Date.now())
     },
     reading: (result, from = 0) => ({
       kind: 'read',
@@ -74,8 +74,9 @@ export function collectProbes(probes: readonly Probe[]): Collector {
       outputs: Object.fromEntries(
         probes.map((probe, index): [string, ProbeOutput] => {
           const block = result.blocks[from + index]
+          // A probe that has not run counts as failed.
           const output = block ?? { code: -1, stdout: '' }
-          return [probe.name, { ...output, firstLineAtMs: firstLines.get(from + index) ?? Date.now() }]
+          return [probe.name, { ...output, firstLineAtMs: firstLineTimesMs.get(from + index) ?? Date.now() }]
         }),
       ),
     }),

@@ -5,8 +5,10 @@ import type { Change, Stage, Step } from './playbook.ts'
 export type Wave<S> = Change<S>[]
 
 /**
- * Returns the next wave of a stage, which is empty if nothing differs. Steps that take no member down are combined, so
- * that each host needs only one command: each step is planned on the predicted result of the earlier ones.
+ * Returns the next wave of a stage, which is empty if nothing differs. Each step compares one subject, such as
+ * certificates, between the desired state `W` and the observed state `S`, and returns the needed changes. Changes that
+ * take no member down are combined, so that each host needs only one SSH command: each step is planned on the predicted
+ * result of the earlier ones.
  */
 export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observed: S): Wave<S> {
   const wave: Wave<S> = []
@@ -15,11 +17,14 @@ export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observe
     const changes = step.next(desired, predicted)
     if (changes.length === 0) continue
     const down = changes.find((change) => change.takesDown !== undefined)
+    // A change that takes a member down runs alone, after the changes that were collected so far.
     if (down !== undefined) return wave.length === 0 ? [down] : wave
+    // A barrier step starts only once all earlier changes have succeeded on all hosts, so it begins a new wave.
     if (step.barrier === true && wave.length > 0) return wave
     wave.push(...changes)
     predicted = changes.reduce((state, change) => change.predict(state), predicted)
     if (step.barrier !== true) continue
+    // Later steps join the wave of a barrier step only if all changes of their next wave are optional.
     const rest = nextWave(steps.slice(index + 1), desired, predicted)
     return rest.every(({ optional }) => optional !== undefined) ? [...wave, ...rest] : wave
   }
@@ -44,16 +49,22 @@ export function allWaves<W, S>(stage: Pick<Stage<W, S>, 'steps' | 'desired'>, de
   }
 }
 
-/** `--on`: the steps still see all hosts, but change only these. */
-export function narrow<W, S>(steps: readonly Step<W, S>[], on: ReadonlySet<string> | undefined): readonly Step<W, S>[] {
-  if (on === undefined) return steps
+/** Limits the changes of the steps to the nodes that `--on` selects. The steps still see all hosts. */
+export function narrow<W, S>(
+  steps: readonly Step<W, S>[],
+  selectedNodes: ReadonlySet<string> | undefined,
+): readonly Step<W, S>[] {
+  if (selectedNodes === undefined) return steps
   return steps.map((step) => ({
     ...step,
-    next: (desired: W, observed: S) => step.next(desired, observed).filter((change) => on.has(change.host)),
+    next: (desired: W, observed: S) => step.next(desired, observed).filter((change) => selectedNodes.has(change.host)),
   }))
 }
 
-/** Returns the stage after the last reached one. Earlier stages may no longer look reached, but must not run again. */
+/**
+ * Returns the index of the stage at which a run resumes: the one after the last stage that is reached. Earlier stages
+ * may no longer look reached, but must not run again.
+ */
 export function stageAt<W, S>(stages: readonly Stage<W, S>[], desired: W, observed: S): number {
   return stages.findLastIndex((stage) => stage.reached(desired, observed)) + 1
 }

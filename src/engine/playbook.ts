@@ -22,17 +22,26 @@ export interface ProbeOutput {
   firstLineAtMs: number
 }
 
-/** A change of one host. The engine runs its script. */
+/**
+ * A change of one host. The engine runs its script in a wave: a batch of changes that are applied together, before the
+ * hosts are read again. `S` is the observed state of the cluster.
+ */
 export interface Change<S> {
   /** The node's name. */
   host: string
-  /** Describes the change for the user: `write /etc/chrony.conf`. A run fails if it needs a change a third time. */
+  /**
+   * Describes the change for the user: `write /etc/chrony.conf`. It also identifies the change: if a host still needs
+   * it after it was applied twice, the run fails.
+   */
   what: string
   /** The difference that was found: `missing`. */
   why: string
   /** Unified diffs with redacted secrets. */
   diff?: string
-  /** The member that cannot serve during the change. The quorum check reads all hosts again before it. */
+  /**
+   * The member that cannot serve during the change. Before such a change, the engine reads all hosts again and runs the
+   * quorum check.
+   */
   takesDown?: string
   /** The change is safe only in the present state, so all hosts are read and checked again before it. */
   needsFreshReading?: true
@@ -41,8 +50,9 @@ export interface Change<S> {
   /** The script only waits, for example until a member is healthy. The host does not count as changed. */
   waits?: true
   /**
-   * The change belongs to a side feature, in the last step of its stage. If it fails, the run prints a warning that
-   * begins with `risk`, and does not try it again. It needs no wave of its own, even after a barrier.
+   * Marks a change of an optional feature, which must be in the last step of its stage. If it fails, the run prints a
+   * warning that begins with `risk` and advises `next`, and does not retry. It may run in the same wave as an earlier
+   * step with `barrier`.
    */
   optional?: { risk: string; next: string }
   /** The script runs on the host as root. A nonzero exit status skips the later changes of this host only. */
@@ -57,21 +67,20 @@ export interface Change<S> {
   explain?(failure: { code: number; stdout: string; stderr: string }): ErrorFacts
 }
 
-/** Compares one subject, such as certificates, with the hosts. `next` returns the needed changes. */
+/**
+ * Compares one subject, such as certificates, with the hosts. `next` returns the needed changes. `W` is the desired
+ * state.
+ */
 export interface Step<W, S> {
   name: string
   /** Reads facts that the standard probes do not read. */
   probe?: Probe
   /** Its changes start only after all earlier changes have succeeded on all hosts. */
   barrier?: true
-  /** @deprecated Use `probe`. Playbooks for the first release have this name. */
-  look?: Probe
-  /** @deprecated Use `barrier`. Playbooks for the first release have this name. */
-  alone?: true
-  /** Only this command, which asks the user first, may use the step: the step stops members or removes their files. */
+  /**
+   * For a step that stops members or removes their files: the only command that may use it, as it asks the user first.
+   */
   reservedFor?: string
-  /** @deprecated Use `reservedFor`. Playbooks for the first release have this name. */
-  onlyIn?: string
   /**
    * Returns the needed changes, without side effects. The engine calls it again after each wave, and applies changes
    * that take a member down one at a time.
@@ -79,7 +88,10 @@ export interface Step<W, S> {
   next(desired: W, observed: S): Change<S>[]
 }
 
-/** An intermediate state of the cluster, which is recognised from the observed state. */
+/**
+ * A state that the cluster passes through, with the steps that lead to it. A playbook is a list of stages. The engine
+ * recognises from the hosts which stage is reached, and so can resume an interrupted run.
+ */
 export interface Stage<W, S, T = unknown> {
   /** Describes the reached state, for the user. */
   name: string
@@ -88,8 +100,6 @@ export interface Stage<W, S, T = unknown> {
   target?: T
   /** Returns the desired state of this stage, if it differs from the final one. */
   desired?(desired: W, observed: S): W
-  /** @deprecated Use `desired`. Playbooks for earlier releases have this name. */
-  want?(desired: W, observed: S): W
   /** The run resumes after the last stage for which this returns true. */
   reached(desired: W, observed: S): boolean
   /**
@@ -97,29 +107,38 @@ export interface Stage<W, S, T = unknown> {
    * return no changes, which they also do while no member is healthy.
    */
   waitUntilReached?: true
-  /** @deprecated Use `waitUntilReached`. Playbooks for the first release have this name. */
-  proven?: true
-  /** The stage has begun, so the run does not stop again at the pause before it. */
+  /**
+   * For a stage whose failure does not stop the run. If this returns false after the steps, the stage is not reported
+   * as reached.
+   */
+  isComplete?(desired: W, observed: S): boolean
+  /** Returns true if an earlier run has begun this stage. The run then does not stop again at the pause before it. */
   begun?(desired: W, observed: S): boolean
   /** Tells the user what to do before the next stage. The run ends here, and `--continue` resumes it. */
   pause?: string
   /**
-   * The steps of a side feature, which run after the last stage. If they fail, the run only prints a warning that names
-   * `what` and the command `next`.
+   * The steps of an optional feature, such as backups, which run after the last stage. If they fail, the run only
+   * prints a warning that names `what` and the command `next`.
    */
   optional?: { steps: readonly Step<W, S>[]; what: string; next: string }
 }
 
-/** Connects the engine, which knows nothing about etcd, to one kind of cluster. */
+/**
+ * Connects the engine, which knows nothing about etcd, to one kind of cluster. Throughout the engine, `W` is the
+ * desired state, `S` the observed state, and `T` the `target` of a stage.
+ */
 export interface Provider<W, S, T = unknown> {
   /** At least one change is certain, so the run takes the locks at once instead of reading the hosts first. */
   readonly certainToChange?: boolean
-  /** Begins with the last readings of the operation's previous stages, if they have ended just now. */
+  /** If the command has read the hosts less than a second ago, and has kept their locks, the run may reuse that. */
   readonly reusesReadings?: boolean
-  /** Returns the probes for a host. Those for the first checks, or for the quorum check, are left out at other times. */
+  /** Returns the probes for a host. Probes that only the preflight or the quorum check needs depend on `when`. */
   readonly probes: (host: string, when?: Occasion) => Probe[]
   readonly observedFrom: (readings: ReadonlyMap<string, HostReading>) => S
-  /** Reads what needs further round trips, if these readings call for it. `observedFrom` includes it from then on. */
+  /**
+   * Reads facts that need further round trips, if these readings call for them. Later results of `observedFrom` include
+   * these facts.
+   */
   readonly readMore?: (
     readings: ReadonlyMap<string, HostReading>,
     hosts: { connections: ReadonlyMap<string, Connection>; signal: AbortSignal },
@@ -129,7 +148,10 @@ export interface Provider<W, S, T = unknown> {
    * downloads. `compare` returns undefined if a change is certain, for example if there are no certificates yet.
    */
   readonly prepare: (observed: S, options: Preparation<T>) => Promise<W | undefined>
-  /** Returns the text of a file that the probes have read. An operation record that a host has is not written again. */
+  /**
+   * Returns the text of a file that the probes have read. The engine uses it to skip hosts that already have the
+   * operation record.
+   */
   readonly textOn?: (observed: S, host: string, path: string) => string | undefined
   /** Returns all problems that depend on the hosts alone. */
   readonly check: (observed: S) => Problem[]
@@ -139,11 +161,11 @@ export interface Provider<W, S, T = unknown> {
   readonly guard: (change: Change<S>, desired: W, observed: S) => Problem | undefined
 }
 
-/** A reading `during changes` lacks the facts for the quorum check. */
+/** When a host is read. A reading `during changes` is cheaper, but lacks the facts for the quorum check. */
 export type Occasion = 'before changes' | 'before a stop' | 'during changes'
 
 export interface Preparation<T = unknown> {
   purpose: 'compare' | 'plan' | 'apply'
-  /** The target of the current stage. Without it, the controller stays as it is. */
+  /** The `target` of the current stage. Without one, the controller's files stay at the stage that they are in. */
   target?: T
 }

@@ -21,7 +21,7 @@ export function warningOn(host: string, facts: ErrorFacts): Problem {
   return { ...errorOn(host, facts), warning: true }
 }
 
-/** A warning that needs no person. */
+/** A warning that needs no action. */
 export function noteOn(host: string | undefined, facts: ErrorFacts): Problem {
   return { error: new DeployError({ host, ...facts }), warning: true, isNote: true }
 }
@@ -39,7 +39,9 @@ export function refusalOn(host: string, facts: ErrorFacts): Problem[] {
   return refusal({ host, ...facts })
 }
 
-/** Whether a problem is a reason against a change of these nodes: it is about one of them, or about no single host. */
-export function concerns({ error: { host } }: Problem, on: ReadonlySet<string> | undefined): boolean {
-  return on === undefined || host === undefined || host.split(', ').some((name) => on.has(name))
+/**
+ * Whether a problem is about one of the nodes of `--on`, or about no single host. Without `--on`, every problem counts.
+ */
+export function concerns({ error: { host } }: Problem, selectedNodes: ReadonlySet<string> | undefined): boolean {
+  return selectedNodes === undefined || host === undefined || host.split(', ').some((name) => selectedNodes.has(name))
 }

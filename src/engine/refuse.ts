@@ -17,13 +17,17 @@ export function refuse(
   throw combineErrors(errors, summary ?? count)
 }
 
-/** Throws a refusal of the quorum check, unless the user may allow the downtime, and does. */
+/**
+ * Handles a refusal of the quorum check: asks the user if downtime can be allowed, and throws unless the answer is yes.
+ */
 export async function refuseUnlessAllowed(ask: Pick<Ask, 'confirm'>, { error, allowedBy }: Problem): Promise<void> {
   if (allowedBy === undefined) throw error
   const { message, host, tried, answered, next } = error
-  const isAllowed = await ask.confirm(`${message} (${answered}). Continue?`, allowedBy).catch((failure: unknown) => {
+  const reason = answered === undefined ? message : `${message} (${answered})`
+  const isAllowed = await ask.confirm(`${reason}. Continue?`, allowedBy).catch((failure: unknown) => {
     if (!(failure instanceof DeployError) || failure.code !== 'input-needed') throw failure
-    // The reader needs the reason first, while scripts rely on the code of a question without a terminal.
+    // There is no terminal to ask on. Report the reason of the refusal, but with the code `input-needed`, on which
+    // scripts rely.
     const flag = next.some((line) => line.includes(allowedBy)) ? [] : failure.next
     throw refusedError({ code: failure.code, message, host, tried, answered, next: [...next, ...flag] })
   })

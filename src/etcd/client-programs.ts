@@ -1,4 +1,7 @@
-/** Our knowledge of the programs that use etcd. It feeds `endpoints`, the messages about clients, and docs/clients.md. */
+/**
+ * What etcd-deploy knows about a program that uses etcd, such as kube-apiserver. The command `endpoints`, the messages
+ * about clients and docs/clients.md are based on it.
+ */
 export interface ClientProgram {
   title: string
   /** Matches the usual names of its client certificate, user or role. */
@@ -11,25 +14,30 @@ export interface ClientProgram {
   followsMembers?: true
   /** The usual directory of its certificate files. */
   directory?: string
-  /** `gateway`: only by password, and only with a certificate without a common name. Absent if it uses no keys. */
+  /**
+   * How it logs in as a user of etcd. `gateway`: it uses etcd's JSON gateway, which accepts only a password, and only a
+   * certificate without a common name. Absent if the program reads and writes no keys.
+   */
   login?: 'certificate' | 'gateway' | 'either'
   /** Where it writes its keys by default. */
   prefix?: string
-  /** One installation or component needs only a part of the keys below `prefix`. */
+  /** Several installations or components share `prefix`, and each needs only a part of the keys below it. */
   sharesPrefix?: true
   /** A permission that it needs outside `prefix`. */
   alsoNeeds?: { access: 'read' | 'readWrite'; prefix: string; why: string }
+  /** It calls etcd's Status API, which some releases allow only for the role root. */
   callsStatus?: true
-  /** Matches the prefixes that its role usually has. */
+  /** Matches the key prefixes to which its etcd role usually grants access. */
   keys?: RegExp
+  /** It compacts etcd's history itself. */
   compacts?: true
   /** Its first release that logs in again when a change of users or roles has outdated its signed token. */
   renewsTokenSince?: string
-  /** `endpoints --for` prints these beside the settings. */
+  /** Warnings that the command `endpoints --for PROGRAM` prints beside the settings. */
   caveats?: readonly string[]
 }
 
-/** `endpoints` stands for a new address, port or scheme. */
+/** What can change for a client: the CA that it trusts, its own certificate, or an address, port or scheme of etcd. */
 export type ClientChange = 'ca' | 'certificate' | 'endpoints'
 
 /** `nothing`: the program reads the file again for each new connection. */
@@ -84,7 +92,7 @@ const table = {
     title: 'Patroni',
     names: /patroni/i,
     endpoints: { setting: 'etcd3.hosts', format: 'HOST:PORT' },
-    // Its reload takes over only the user and the password.
+    // A reload of Patroni applies only a new user and password, so new endpoints need a restart.
     needs: { ca: 'nothing', certificate: 'nothing', endpoints: 'restart' },
     followsMembers: true,
     directory: '/etc/patroni/etcd',
@@ -146,7 +154,8 @@ const table = {
     title: 'CoreDNS',
     names: /coredns/i,
     endpoints: { setting: 'endpoint', format: 'URLs with spaces' },
-    // Its plugin `reload` does nothing while the Corefile is unchanged.
+    // The `reload` plugin of CoreDNS does nothing while the Corefile is unchanged, so new certificate files need a
+    // restart.
     needs: { ca: 'restart', certificate: 'restart', endpoints: 'reload' },
     directory: '/etc/coredns/etcd',
     login: 'either',

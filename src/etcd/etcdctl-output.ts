@@ -5,7 +5,7 @@ import { reportedVersion } from './releases/reported-version.ts'
 import { isPlainUrl } from './reported-url.ts'
 
 /**
- * These functions parse the output of etcdctl 3.3 to 3.7. They return undefined for invalid output, and never throw.
+ * These functions parse the output of etcdctl from 3.3 on. They return undefined for invalid output, and never throw.
  * The names, URLs and versions that they return are safe to use in a suggested command.
  */
 
@@ -67,17 +67,17 @@ export interface Alarm {
 
 /** `member list -w json`. */
 export function parseMemberList(text: string): MemberList | undefined {
-  return read(memberList, text)
+  return parseWith(memberList, text)
 }
 
 /** Parses a member as etcd's database has it. */
 export function parseStoredMember(text: string): MemberEntry | undefined {
-  return read(storedMember, text)
+  return parseWith(storedMember, text)
 }
 
 /** `endpoint status -w json`, with an entry for each endpoint that answered. */
 export function parseEndpointStatuses(text: string): EndpointStatus[] | undefined {
-  return read(statuses, text)
+  return parseWith(statuses, text)
 }
 
 /** `endpoint status -w json` for one endpoint. */
@@ -87,12 +87,12 @@ export function parseEndpointStatus(text: string): EndpointStatus | undefined {
 
 /** `endpoint hashkv -w json`. */
 export function parseHashKv(text: string): EndpointHash[] | undefined {
-  return read(hashes, text)
+  return parseWith(hashes, text)
 }
 
 /** `alarm list -w json`. */
 export function parseAlarms(text: string): Alarm[] | undefined {
-  return read(alarms, text)
+  return parseWith(alarms, text)
 }
 
 /**
@@ -101,16 +101,16 @@ export function parseAlarms(text: string): Alarm[] | undefined {
  */
 export function parseEndpointHealth(text: string): boolean {
   const lines = text.split('\n').map((line) => line.trim())
-  const verdicts = lines.flatMap((line) => {
-    const listed = line.startsWith('[') ? read(healths, line) : undefined
+  const results = lines.flatMap((line) => {
+    const listed = line.startsWith('[') ? parseWith(healths, line) : undefined
     if (listed !== undefined) return listed
     const plain = /^\S+ is (healthy|unhealthy): /.exec(line)
     return plain === null ? [] : [plain[1] === 'healthy']
   })
-  return verdicts.length > 0 && verdicts.every(Boolean)
+  return results.length > 0 && results.every(Boolean)
 }
 
-function read<T>(schema: z.ZodType<T>, text: string): T | undefined {
+function parseWith<T>(schema: z.ZodType<T>, text: string): T | undefined {
   const parsed = schema.safeParse(exactJson(text))
   return parsed.success ? parsed.data : undefined
 }
@@ -134,12 +134,15 @@ const uint64 = z
   .bigint()
   .nonnegative()
   .max(2n ** 64n - 1n)
-const count = uint64.default(0n)
+const uint64OrZero = uint64.default(0n)
 const id = uint64.refine((value) => value !== 0n).transform((value) => value.toString(16))
-const idOrZero = count.transform((value) => value.toString(16))
+const idOrZero = uint64OrZero.transform((value) => value.toString(16))
 const size = uint64.max(BigInt(Number.MAX_SAFE_INTEGER)).transform(Number)
 const texts = z.array(z.string()).default([])
-const urls = texts.transform((all) => all.filter(isPlainUrl).slice(0, 100))
+/** Limits on what a host reports, far above those of any real cluster. */
+const maxListLength = 100
+const maxMembers = 1000
+const urls = texts.transform((all) => all.filter(isPlainUrl).slice(0, maxListLength))
 const version = z.string().refine((text) => reportedVersion(text) !== undefined)
 // etcd prints an empty text for a version that is not set.
 const optionalVersion = z.string().optional().transform(reportedVersion)
@@ -159,7 +162,7 @@ const storedMember = memberFacts.extend({ id }).transform((each) => entryOf(each
 const memberList = z
   .object({
     header: z.object({ cluster_id: id }),
-    members: z.array(memberFacts.extend({ ID: id }).transform((each) => entryOf(each.ID, each))).max(1000),
+    members: z.array(memberFacts.extend({ ID: id }).transform((each) => entryOf(each.ID, each))).max(maxMembers),
   })
   .transform(({ header, members }): MemberList => ({ clusterId: header.cluster_id, members }))
 
@@ -168,12 +171,12 @@ const statuses = z.array(
     .object({
       Endpoint: z.string(),
       Status: z.object({
-        header: z.object({ cluster_id: id, member_id: id, revision: count }),
+        header: z.object({ cluster_id: id, member_id: id, revision: uint64OrZero }),
         version,
         leader: id.optional(),
         isLearner: flag,
-        raftTerm: count,
-        raftIndex: count,
+        raftTerm: uint64OrZero,
+        raftIndex: uint64OrZero,
         raftAppliedIndex: uint64.optional(),
         dbSize: size.default(0),
         dbSizeInUse: size.optional(),
@@ -199,7 +202,7 @@ const statuses = z.array(
       quotaBytes: status.dbSizeQuota,
       storageVersion: status.storageVersion,
       downgradeTo: status.downgradeInfo?.targetVersion,
-      errors: status.errors.slice(0, 100),
+      errors: status.errors.slice(0, maxListLength),
     })),
 )
 
@@ -208,8 +211,8 @@ const hashes = z.array(
     .object({
       Endpoint: z.string(),
       HashKV: z.object({
-        header: z.object({ member_id: id, revision: count }),
-        hash: count,
+        header: z.object({ member_id: id, revision: uint64OrZero }),
+        hash: uint64OrZero,
         compact_revision: z.bigint().default(0n),
       }),
     })
@@ -226,7 +229,7 @@ const hashes = z.array(
 const alarms = z
   .strictObject({
     header: z.unknown().optional(),
-    alarms: z.array(z.object({ memberID: idOrZero, alarm: count })).default([]),
+    alarms: z.array(z.object({ memberID: idOrZero, alarm: uint64OrZero })).default([]),
   })
   .transform(({ alarms: list }): Alarm[] =>
     list.map(({ memberID, alarm }) => ({ memberId: memberID, kind: alarmKinds.get(alarm) ?? 'unknown' })),

@@ -11,7 +11,9 @@ export type Starter =
   | { kind: 'container' }
   | { kind: 'unknown' }
 
-/** The names that systemd allows. Suggested commands have them. */
+/**
+ * Matches the unit names that systemd allows. Names from hosts are checked, because suggested commands contain them.
+ */
 export const unitName = /^\w[\w:.@\\-]{0,254}$/
 
 /** `as unit etcd.service` */
@@ -33,20 +35,23 @@ export function starterText(starter: Starter): string {
 }
 
 /** A running member that another tool or a person has set up. */
-export interface FoundMember {
+export interface UnmanagedMember {
   pid: string
   starter: Starter
   executable: string
-  /** It runs in no container, so its paths are those of the host. */
+  /** The member runs in no container, so its paths are those of the host. */
   isOnHost?: boolean
-  /** Seconds since its start, when it was found. */
+  /** The member's uptime in seconds, at the time of the observation. */
   upS: number
-  /** By the names of etcd's flags. */
+  /** The member's settings, by the names of etcd's flags. */
   settings: Readonly<Record<string, string>>
   /** How programs on its host reach it. Without TLS, the paths of the certificates are empty. */
   access: { url: string; etcdctl: string; ca: string; cert: string; key: string }
   /** The certificates with a key that its host has, whether the member admits them or not. */
   clients?: readonly { cert: string; key: string }[]
-  /** The user has consented to a change of these, so the check after its conversion does not compare them. */
+  /**
+   * `adopt --convert` restarts the member as a unit of etcd-deploy, and then checks that it listens on the same sockets
+   * and admits the same clients. The user has accepted a change of these, so they are not compared.
+   */
   accepted?: { sockets?: boolean; clients?: boolean }
 }

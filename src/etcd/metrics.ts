@@ -1,18 +1,20 @@
 /** Values from a member's `/metrics` that etcdctl does not print. Missing ones are undefined. */
 export interface MemberMetrics {
-  /** The requests that have failed as they do without a login or a permission, since the start of the process. */
+  /**
+   * How many requests have failed, since the start of the process, with a code that means no login or no permission.
+   */
   refusedRequests?: number
   /**
    * The number of working connections to each peer, by member ID. Unlike `/health`, it also shows one-way failures.
    * etcd 3.3 has no such metric.
    */
   activePeers: ReadonlyMap<string, number>
-  /** Unlike the status, it needs no login. */
+  /** The version of etcd. Unlike `endpoint status`, the metrics show it without a login. */
   version?: string | undefined
   hasLeader: boolean | undefined
   proposalsApplied: bigint | undefined
   startedAtMs: number | undefined
-  /** The revisions since the last compaction, whose time is 0 if the member does not know it. */
+  /** `revisions` counts those since the last compaction. `compactedAtMs` is 0 if the member does not know the time. */
   history?: { revisions: number; keys: number; compactedAtMs: number } | undefined
   quotaBytes: number | undefined
   dbSizeInUseBytes: number | undefined
@@ -30,24 +32,25 @@ export interface Histogram {
 
 /** Returns undefined if the text is not from etcd. */
 export function parseMetrics(text: string): MemberMetrics | undefined {
-  const samples = new Map<string, number>()
+  const unlabelled = new Map<string, number>()
   const activePeers = new Map<string, number>()
   let refusedRequests = 0
   const buckets = new Map<string, Histogram['buckets']>([fsync, commit].map((name) => [`${name}_bucket`, []]))
   for (const { name, labels, number } of metricLines(text)) {
-    if (labels === undefined) samples.set(name, number)
+    if (labels === undefined) unlabelled.set(name, number)
     const remote = name === 'etcd_network_active_peers' ? /\bRemote="([\da-f]+)"/.exec(labels ?? '')?.[1] : undefined
     if (remote !== undefined) activePeers.set(remote, number)
     if (name === 'grpc_server_handled_total' && refusedCodes.test(labels ?? '')) refusedRequests += number
+    // The label `le` is the upper edge of a bucket in seconds. That of the last bucket, `+Inf`, does not match.
     buckets.get(name)?.push([1000 * Number(/\ble="([\d.]+)"/.exec(labels ?? '')?.[1] ?? Infinity), number])
   }
-  const hasLeader = samples.get('etcd_server_has_leader')
-  const applied = samples.get('etcd_server_proposals_applied_total')
+  const hasLeader = unlabelled.get('etcd_server_has_leader')
+  const applied = unlabelled.get('etcd_server_proposals_applied_total')
   if (hasLeader === undefined && applied === undefined) return undefined
-  const startedAtS = samples.get('process_start_time_seconds')
+  const startedAtS = unlabelled.get('process_start_time_seconds')
   const histogram = (name: string): Histogram => ({
     buckets: buckets.get(`${name}_bucket`) ?? [],
-    sumMs: 1000 * (samples.get(`${name}_sum`) ?? 0),
+    sumMs: 1000 * (unlabelled.get(`${name}_sum`) ?? 0),
   })
   return {
     activePeers,
@@ -56,10 +59,10 @@ export function parseMetrics(text: string): MemberMetrics | undefined {
     hasLeader: hasLeader === undefined ? undefined : hasLeader === 1,
     proposalsApplied: applied !== undefined && Number.isSafeInteger(applied) ? BigInt(applied) : undefined,
     startedAtMs: startedAtS === undefined ? undefined : Math.round(startedAtS * 1000),
-    history: historyIn(samples),
-    quotaBytes: samples.get('etcd_server_quota_backend_bytes'),
-    dbSizeInUseBytes: samples.get('etcd_mvcc_db_total_size_in_use_in_bytes'),
-    disk: samples.has(`${fsync}_sum`) ? { fsync: histogram(fsync), commit: histogram(commit) } : undefined,
+    history: historyIn(unlabelled),
+    quotaBytes: unlabelled.get('etcd_server_quota_backend_bytes'),
+    dbSizeInUseBytes: unlabelled.get('etcd_mvcc_db_total_size_in_use_in_bytes'),
+    disk: unlabelled.has(`${fsync}_sum`) ? { fsync: histogram(fsync), commit: histogram(commit) } : undefined,
   }
 }
 
@@ -76,13 +79,13 @@ const refusedCodes = /\bgrpc_code="(?:InvalidArgument|Unauthenticated|Permission
 const fsync = 'etcd_disk_wal_fsync_duration_seconds'
 const commit = 'etcd_disk_backend_commit_duration_seconds'
 
-function historyIn(samples: ReadonlyMap<string, number>): MemberMetrics['history'] {
+function historyIn(unlabelled: ReadonlyMap<string, number>): MemberMetrics['history'] {
   const [revision, compacted = 0, keys = 0, compactedAtS = 0] = [
     'current_revision',
     'compact_revision',
     'keys_total',
     'db_compaction_last',
-  ].map((name) => samples.get(`etcd_debugging_mvcc_${name}`))
+  ].map((name) => unlabelled.get(`etcd_debugging_mvcc_${name}`))
   if (revision === undefined) return undefined
   return { revisions: revision - Math.max(1, compacted), keys, compactedAtMs: 1000 * compactedAtS }
 }

@@ -9,7 +9,7 @@ interface TimeMoment {
   timeMs: number
 }
 
-interface WrittenMoment extends TimeMoment {
+interface PossiblyAmbiguousTime extends TimeMoment {
   /** The second occurrence of an ambiguous local time, in the hour that repeats at the end of summer time. */
   againMs?: number
 }
@@ -32,7 +32,7 @@ export function momentOf(
   throw usageError(`--revision needs a whole number from 1, not ${JSON.stringify(revision.slice(0, 40))}`)
 }
 
-/** Reads a time that chooses data. It refuses an ambiguous one, because a guess could restore a state that is an hour off. */
+/** Like `pastTime`, but refuses an ambiguous time. For options that select data, where a guess could be an hour off. */
 export function exactTime(text: string, flag: string, nowMs: number): TimeMoment {
   const { timeMs, againMs } = pastTime(text, flag, nowMs)
   if (againMs === undefined) return { kind: 'time', timeMs }
@@ -45,8 +45,8 @@ export function exactTime(text: string, flag: string, nowMs: number): TimeMoment
 }
 
 /** Reads a time or the name of a backup. Without a zone, the time is that of the controller. */
-export function pastTime(text: string, flag: string, nowMs: number): WrittenMoment {
-  const [timeMs, againMs] = timesOf(text.trim(), nowMs)
+export function pastTime(text: string, flag: string, nowMs: number): PossiblyAmbiguousTime {
+  const [timeMs, againMs] = candidateTimes(text.trim(), nowMs)
   if (timeMs === undefined || !(timeMs >= 0))
     throw usageError(
       `${flag} ${JSON.stringify(text.slice(0, 60))} is not a valid time`,
@@ -60,7 +60,7 @@ export function pastTime(text: string, flag: string, nowMs: number): WrittenMome
 }
 
 /** Says which occurrence of an ambiguous local time is used. */
-export function ambiguityWarnings({ timeMs, againMs }: WrittenMoment) {
+export function ambiguityWarnings({ timeMs, againMs }: PossiblyAmbiguousTime) {
   if (againMs === undefined) return []
   const message = `the clocks showed this time twice, at the end of summer time; the first is used: ${timeText(timeMs)}`
   const next = [`for the second, write '${timeText(againMs)}'`]
@@ -76,21 +76,22 @@ export function timeText(timeMs: number): string {
 }
 
 /**
- * The last revision that is known to be earlier than a time. `isExact`: a later mark shows that nothing has changed in
- * between.
+ * Returns the mark with the last revision that the cluster is known to have reached by a time. `isExact`: a later mark
+ * has the same revision, so nothing was written in between.
  */
 export function markBefore(marks: readonly TimeMark[], timeMs: number): (TimeMark & { isExact: boolean }) | undefined {
-  let best: TimeMark | undefined
+  let latest: TimeMark | undefined
+  // Prefer the highest revision, and among equal revisions the latest time.
   for (const mark of marks)
     if (
       mark.timeMs <= timeMs &&
-      (best === undefined || (mark.revision - best.revision || mark.timeMs - best.timeMs) > 0)
+      (latest === undefined || (mark.revision - latest.revision || mark.timeMs - latest.timeMs) > 0)
     )
-      best = mark
-  if (best === undefined) return undefined
-  const { revision } = best
+      latest = mark
+  if (latest === undefined) return undefined
+  const { revision } = latest
   const isExact = marks.some((mark) => mark.revision === revision && mark.timeMs >= timeMs)
-  return { timeMs: best.timeMs, revision, isExact }
+  return { timeMs: latest.timeMs, revision, isExact }
 }
 
 /** Says which revision stands for a time, and how much earlier it may be. */
@@ -100,9 +101,13 @@ export function markText(mark: TimeMark & { isExact: boolean }, timeMs: number):
   return `the last revision known before ${timeText(timeMs)} is ${mark.revision}, which may be up to ${earlier} earlier`
 }
 
-/** The times between which these revisions were written, as far as the marks show. RFC 3339. */
+/**
+ * Returns the times (RFC 3339) between which the revisions `from` to `to` were written: `after` is the last mark before
+ * them, and `before` the first mark that includes them all. A time is null if there is no such mark.
+ */
 export function timesAround(marks: readonly TimeMark[], from: number, to = from): Times {
-  let [afterMs, beforeMs] = [-Infinity, Infinity]
+  let afterMs = -Infinity
+  let beforeMs = Infinity
   for (const { revision, timeMs } of marks) {
     if (revision < from) afterMs = Math.max(afterMs, timeMs)
     if (revision >= to) beforeMs = Math.min(beforeMs, timeMs)
@@ -113,14 +118,17 @@ export function timesAround(marks: readonly TimeMark[], from: number, to = from)
 
 type Times = Record<'after' | 'before', string | null>
 
+/** Formats the result of `timesAround`. The day and the zone appear only once if both times share them. */
 export function timesText({ after, before }: Times): string | undefined {
   const [first, last] = [after, before].map((time) => (time === null ? undefined : timeText(Date.parse(time))))
   if (first === undefined) return last === undefined ? undefined : `before ${last}`
   if (last === undefined) return `after ${first}`
-  const [[day, time, zone], [lastDay, lastTime, lastZone]] = [first.split(' '), last.split(' ')]
+  const [day, time, zone] = first.split(' ')
+  const [lastDay, lastTime, lastZone] = last.split(' ')
   return day === lastDay && zone === lastZone ? `${day} ${time}–${lastTime} ${zone}` : `${first} to ${last}`
 }
 
+/** Formats a duration, rounded up: `90 s`, `45 min`, `3 h 20 min`. */
 export function spanText(spanMs: number): string {
   const seconds = Math.ceil(spanMs / 1000)
   if (seconds < 120) return `${seconds} s`
@@ -128,29 +136,38 @@ export function spanText(spanMs: number): string {
   return minutes < 120 ? `${minutes} min` : `${Math.floor(minutes / 60)} h ${minutes % 60} min`
 }
 
-/** The job of a backup reads the clock just before it asks for the snapshot, and rounds it down. */
+/**
+ * How much later than the time in its name a backup may have been taken: the job reads the clock just before it
+ * requests the snapshot, and rounds the time down.
+ */
 export const backupLagMs = 2000
 const dayMs = 86_400_000
 
-/** Returns each time at which the clocks showed this: none for an invalid text, and two at the end of summer time. */
-function timesOf(text: string, nowMs: number): number[] {
-  const ofBackup = text.replace(/^(.{10}T\d\d)-(\d\d)-(\d\dZ)(?:-[\w.-]+)?$/, '$1:$2:$3')
-  if (ofBackup !== text)
-    return timesOf(ofBackup, nowMs).map((timeMs) => Math.max(timeMs, Math.min(nowMs, timeMs + backupLagMs)))
+/** Returns the instants that a text can mean: none if it is invalid, and two if it is ambiguous. */
+function candidateTimes(text: string, nowMs: number): number[] {
+  // The name of a backup, such as `2026-03-01T14-02-30Z`, stands for the latest time at which it may have been taken.
+  const backupTime = text.replace(/^(.{10}T\d\d)-(\d\d)-(\d\dZ)(?:-[\w.-]+)?$/, '$1:$2:$3')
+  if (backupTime !== text)
+    return candidateTimes(backupTime, nowMs).map((timeMs) => Math.max(timeMs, Math.min(nowMs, timeMs + backupLagMs)))
   const time = parseTime(text, nowMs)
   if (time === undefined) return []
   if (time.kind === 'clock') return onCalendar(time, nowMs)
   return [time.kind === 'ago' ? Math.round(nowMs - time.agoMs) : time.timeMs]
 }
 
-/** Returns the times at which the clocks showed this: two at the end of summer time. */
+/**
+ * Converts a time on the clocks of a zone to instants: one, or two in the hour that repeats at the end of summer time.
+ */
 export function onCalendar(time: ClockTime, nowMs: number): number[] {
   const clock = `${dateOf(time, nowMs)}T${time.time}`
   const clockMs = Date.parse(`${clock}Z`)
-  const near = [...new Set([clockMs - dayMs, clockMs + dayMs].map((timeMs) => clockMs - offsetMs(time.zone, timeMs)))]
-  const times = near.filter((timeMs) => timeMs + offsetMs(time.zone, timeMs) === clockMs)
+  // Try the zone's offsets of the day before and the day after. Around a change of the clocks, both or neither may fit.
+  const candidates = [
+    ...new Set([clockMs - dayMs, clockMs + dayMs].map((timeMs) => clockMs - offsetMs(time.zone, timeMs))),
+  ]
+  const times = candidates.filter((timeMs) => timeMs + offsetMs(time.zone, timeMs) === clockMs)
   if (times.length > 0) return times.map((timeMs) => timeMs + time.fractionMs)
-  const examples = near.toReversed().map((timeMs) => `'${timeText(timeMs)}'`)
+  const examples = candidates.toReversed().map((timeMs) => `'${timeText(timeMs)}'`)
   throw usageError(
     `the clocks have skipped ${clock.replace('T', ' ')}, at the change to summer time`,
     `give a time before or after the change, such as ${examples.join(' or ')}`,

@@ -6,8 +6,8 @@ export function insteadOfPorts(kind: 'client' | 'peer', ports: readonly number[]
   const redirects = ports
     .filter((port) => port !== main)
     .map((port) => `iptables -t nat -A PREROUTING -p tcp --dport ${port} -j REDIRECT --to-ports ${main}`)
-  const own = main === defaultPort[kind] ? '' : `set \`nodes.NAME.${kind}.port\` to ${main}; `
-  return `a member has only one ${kind} port; ${own}redirect other ports in the firewall of each host: ${redirects.join('; ')}`
+  const portAdvice = main === defaultPort[kind] ? '' : `set \`nodes.NAME.${kind}.port\` to ${main}; `
+  return `a member has only one ${kind} port; ${portAdvice}redirect other ports in the firewall of each host: ${redirects.join('; ')}`
 }
 
 /** Returns undefined if the URLs have one port, or if the value is not a list of URLs. */

@@ -1,4 +1,5 @@
-import { atLeast } from './releases/versions.ts'
+import { addsWithoutAllVotersSince } from './releases/changes.ts'
+import { isSince } from './releases/flags.ts'
 
 /** Returns the number of votes that a majority needs. Unreachable voters count too. */
 export function quorumOf(voters: number): number {
@@ -9,27 +10,33 @@ export function quorumOf(voters: number): number {
  * `unknown` means that the member did not answer. It does not count as healthy, but it must not be stopped either,
  * because it may still be voting.
  */
-export type Health = 'healthy' | 'down' | 'unknown'
+export type VoterHealth = 'healthy' | 'down' | 'unknown'
 
+/** A member that has a vote, so not a learner. A link is the connection between the peer ports of two voters. */
 export interface Voter {
   name: string
-  health: Health
+  health: VoterHealth
   /** The voters that it cannot reach. A link that is down in one direction is down. */
   cutFrom?: readonly string[]
+  /** It is the leader. */
   leads?: boolean
 }
 
-export type Verdict =
+/** Whether a member may be stopped, added or removed without the loss of quorum. */
+export type QuorumVerdict =
   | { kind: 'may' }
   /** The member is down or has no vote, so stopping it loses no vote. */
   | { kind: 'already-down' }
-  /** The user may still allow `none-to-spare`, as the cluster is too small to stop any voter, and `not-known`. */
-  | { kind: 'refused'; arithmetic: string; because: Because }
+  /**
+   * `arithmetic` explains the count of votes to the user.
+   * The user may override two reasons: `none-to-spare` (the cluster is too small to stop any voter) and `not-known`.
+   */
+  | { kind: 'refused'; arithmetic: string; because: RefusalReason }
 
-type Because = 'quorum-would-be-lost' | 'links-are-down' | 'none-to-spare' | 'not-known'
+type RefusalReason = 'quorum-would-be-lost' | 'links-are-down' | 'none-to-spare' | 'not-known'
 
-/** This is the quorum check. It decides by the voters' health and links if the quorum survives stopping this member. */
-export function mayTakeDown(name: string, voters: readonly Voter[], learners: readonly string[] = []): Verdict {
+/** Decides from the voters' health and links whether the cluster keeps its quorum if this member stops. */
+export function mayTakeDown(name: string, voters: readonly Voter[], learners: readonly string[] = []): QuorumVerdict {
   if (learners.includes(name)) return { kind: 'already-down' }
   const self = voters.find((voter) => voter.name === name)
   if (self?.health === 'down') return { kind: 'already-down' }
@@ -38,13 +45,17 @@ export function mayTakeDown(name: string, voters: readonly Voter[], learners: re
 }
 
 /**
- * Returns the size of the largest group of healthy voters that all reach each other. Such a group can always elect its
- * member with the longest log. A member that only reaches a majority cannot win while another one has a longer log.
+ * Counts the votes that are left without the voters `names`: the size of the largest group of healthy voters that all
+ * reach each other. Only such a group is sure to elect a leader. It is not enough that one voter reaches a majority,
+ * because it cannot win while another one has a longer log.
  */
 export function votesWithout(names: readonly string[], voters: readonly Voter[]): number {
-  const left = healthyWithout(names, voters)
-  const [cut] = cutsAmong(left)
-  return cut === undefined ? left.length : Math.max(...cut.map((end) => votesWithout([end], left)))
+  const remaining = healthyWithout(names, voters)
+  const [brokenLink] = brokenLinksAmong(remaining)
+  // The two ends of a broken link cannot both be in the group, so try it without each of them.
+  return brokenLink === undefined
+    ? remaining.length
+    : Math.max(...brokenLink.map((end) => votesWithout([end], remaining)))
 }
 
 function healthyWithout(names: readonly string[], voters: readonly Voter[]): Voter[] {
@@ -52,12 +63,12 @@ function healthyWithout(names: readonly string[], voters: readonly Voter[]): Vot
 }
 
 /** Returns each broken link once. */
-function cutsAmong(voters: readonly Voter[]): [string, string][] {
-  const isCut = (from: Voter, to: Voter): boolean => from.cutFrom?.includes(to.name) === true
+function brokenLinksAmong(voters: readonly Voter[]): [string, string][] {
+  const isBroken = (from: Voter, to: Voter): boolean => from.cutFrom?.includes(to.name) === true
   return voters.flatMap((one, index) =>
     voters
       .slice(index + 1)
-      .filter((other) => isCut(one, other) || isCut(other, one))
+      .filter((other) => isBroken(one, other) || isBroken(other, one))
       .map((other): [string, string] => [one.name, other.name]),
   )
 }
@@ -67,8 +78,9 @@ function cutsAmong(voters: readonly Voter[]): [string, string][] {
  * down, it rejects every add, with one of four it does not. Older releases require all voters. A second member can
  * always be added.
  */
-export function mayAdd(voters: readonly Voter[], version: string): Verdict {
-  if (!addsWithoutAllVoters(version)) return enoughHealthy(voters, voters.length, `to add a member, etcd ${version}`)
+export function mayAdd(voters: readonly Voter[], version: string): QuorumVerdict {
+  if (!isSince(addsWithoutAllVotersSince, version))
+    return enoughHealthy(voters, voters.length, `to add a member, etcd ${version}`)
   return enoughHealthy(
     voters,
     voters.length === 1 ? 1 : quorumOf(voters.length + 1),
@@ -76,30 +88,28 @@ export function mayAdd(voters: readonly Voter[], version: string): Verdict {
   )
 }
 
-function addsWithoutAllVoters(version: string): boolean {
-  return atLeast(version, atLeast(version, '3.6') ? '3.6.11' : '3.5.30')
-}
-
 /** Whether this voter can be removed permanently. The others need a quorum of their own. */
-export function mayRemove(name: string, voters: readonly Voter[]): Verdict {
+export function mayRemove(name: string, voters: readonly Voter[]): QuorumVerdict {
   const others = voters.filter((voter) => voter.name !== name)
   const needed = quorumOf(others.length)
   const verdict = enoughHealthy(others, needed, 'the others')
-  // The others already serve without a member that is not healthy, unless it is their leader.
-  const isRepair = healthyWithout([], voters).every((voter) => voter.name !== name) && others.some(({ leads }) => leads)
-  if (verdict.kind === 'refused' || isRepair || votesWithout([], others) >= needed) return verdict
-  const arithmetic = `the others must have ${needed} healthy that reach each other, ${votesWithout([], others)} do (${cutsText(others)})`
+  // If the member is not healthy and another one leads, the others already serve without it, so broken links do not
+  // matter.
+  const othersServeAlone =
+    healthyWithout([], voters).every((voter) => voter.name !== name) && others.some(({ leads }) => leads)
+  if (verdict.kind === 'refused' || othersServeAlone || votesWithout([], others) >= needed) return verdict
+  const arithmetic = `the others must have ${needed} healthy that reach each other, ${votesWithout([], others)} do (${brokenLinksText(others)})`
   return { kind: 'refused', arithmetic, because: 'links-are-down' }
 }
 
-function enoughHealthy(voters: readonly Voter[], needed: number, of: string): Verdict {
+function enoughHealthy(voters: readonly Voter[], needed: number, subject: string): QuorumVerdict {
   const healthy = voters.filter((voter) => voter.health === 'healthy').length
   if (healthy >= needed && voters.length > 0) return { kind: 'may' }
   const unhealthy = voters.filter((voter) => voter.health !== 'healthy').map((voter) => voter.name)
   const names = unhealthy.length === 0 ? '' : ` (not healthy: ${unhealthy.join(', ')})`
   return {
     kind: 'refused',
-    arithmetic: `${of} must have ${needed} healthy, ${healthy} are${names}`,
+    arithmetic: `${subject} must have ${needed} healthy, ${healthy} are${names}`,
     because: 'quorum-would-be-lost',
   }
 }
@@ -107,17 +117,18 @@ function enoughHealthy(voters: readonly Voter[], needed: number, of: string): Ve
 /** Returns how many more voters can fail, whichever they are, before writes stop. Negative if quorum is already lost. */
 export function failuresSurvived(voters: readonly Voter[]): number {
   const needed = quorumOf(voters.length)
-  const survived = (left: readonly Voter[]): number => {
-    if (cutsAmong(left).length === 0) return left.length - needed
-    if (votesWithout([], left) < needed) return -1
-    return 1 + Math.min(...left.map(({ name }) => survived(healthyWithout([name], left))))
+  // With broken links it matters which voter fails, so try each one and take the worst case.
+  const worstCase = (remaining: readonly Voter[]): number => {
+    if (brokenLinksAmong(remaining).length === 0) return remaining.length - needed
+    if (votesWithout([], remaining) < needed) return -1
+    return 1 + Math.min(...remaining.map(({ name }) => worstCase(healthyWithout([name], remaining))))
   }
   const healthy = healthyWithout([], voters)
-  // The healthy members have a leader, whatever links are down between them.
-  return healthy.length < needed ? healthy.length - needed : Math.max(0, survived(healthy))
+  // A healthy majority has a leader now, even if links between its members are down, so the result is at least 0.
+  return healthy.length < needed ? healthy.length - needed : Math.max(0, worstCase(healthy))
 }
 
-/** Returns the voters that the quorum needs only because links are down. */
+/** Returns the voters that must not be stopped only because links between other voters are down. */
 export function neededForLinks(voters: readonly Voter[]): string[] {
   return voters.flatMap(({ name }) => {
     const verdict = mayTakeDown(name, voters)
@@ -125,31 +136,32 @@ export function neededForLinks(voters: readonly Voter[]): string[] {
   })
 }
 
-function reasonOf(self: Voter | undefined, voters: readonly Voter[]): Because {
+function reasonOf(self: Voter | undefined, voters: readonly Voter[]): RefusalReason {
   if (self === undefined || self.health === 'unknown') return 'not-known'
   const needed = quorumOf(voters.length)
   if (voters.length - 1 < needed) return 'none-to-spare'
   return healthyWithout([self.name], voters).length < needed ? 'quorum-would-be-lost' : 'links-are-down'
 }
 
-/** Explains how many voters would be left without these. */
+/** Explains the count of votes, as in `3 voters, quorum 2, healthy 2 (down: c): without a 1 would be left`. */
 export function arithmeticOf(names: readonly string[], voters: readonly Voter[]): string {
-  const named = (health: Health): string =>
+  const namesWith = (health: VoterHealth): string =>
     voters
       .filter((voter) => voter.health === health)
       .map((voter) => voter.name)
       .join(', ')
-  const [down, unknown] = [named('down'), named('unknown')]
-  const cuts = cutsText(healthyWithout(names, voters))
-  const because = [down && `down: ${down}`, unknown && `not known: ${unknown}`, cuts].filter(Boolean).join('; ')
+  const down = namesWith('down')
+  const unknown = namesWith('unknown')
+  const brokenLinks = brokenLinksText(healthyWithout(names, voters))
+  const details = [down && `down: ${down}`, unknown && `not known: ${unknown}`, brokenLinks].filter(Boolean).join('; ')
   const healthy = voters.filter((voter) => voter.health === 'healthy').length
   const count = `${voters.length} voter${voters.length === 1 ? '' : 's'}, quorum ${quorumOf(voters.length)}, healthy ${healthy}`
   const votes = votesWithout(names, voters)
-  const left = cuts === '' ? `${votes} would be left` : `at most ${votes} could vote together`
-  return `${count}${because === '' ? '' : ` (${because})`}: without ${names.join(' and ')} ${left}`
+  const remainingText = brokenLinks === '' ? `${votes} would be left` : `at most ${votes} could vote together`
+  return `${count}${details === '' ? '' : ` (${details})`}: without ${names.join(' and ')} ${remainingText}`
 }
 
-function cutsText(voters: readonly Voter[]): string {
-  const cuts = cutsAmong(healthyWithout([], voters)).map((ends) => ends.join(' and '))
-  return cuts.length === 0 ? '' : `no link between ${cuts.join(', nor between ')}`
+function brokenLinksText(voters: readonly Voter[]): string {
+  const brokenLinks = brokenLinksAmong(healthyWithout([], voters)).map((ends) => ends.join(' and '))
+  return brokenLinks.length === 0 ? '' : `no link between ${brokenLinks.join(', nor between ')}`
 }

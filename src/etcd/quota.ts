@@ -16,7 +16,7 @@ export function isAtQuota(sizeBytes: number, quotaBytes: number): boolean {
   return quotaBytes - sizeBytes < notableBytes(quotaBytes)
 }
 
-/** The least amount of space that makes a difference with this quota. */
+/** The smallest amount of space that is worth acting on: a tenth of the quota, but at most 100 MiB. */
 export function notableBytes(quotaBytes: number): number {
   return Math.min(100 * 2 ** 20, quotaBytes / 10)
 }

@@ -1,9 +1,9 @@
-import type { FoundMember } from '#etcd/found-member.ts'
-import { accessTo, keyOf } from './access.ts'
-import type { FoundEtcd } from './etcd.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
+import { accessTo, keyPathOf } from './access.ts'
+import type { UnmanagedEtcd } from './etcd.ts'
 
-/** Returns what commands need to know about a found etcd. */
-export function asMember(etcd: FoundEtcd, now: Date): FoundMember {
+/** Returns what commands need to know about an etcd that etcd-deploy has not set up. */
+export function asMember(etcd: UnmanagedEtcd, now: Date): UnmanagedMember {
   const { pid, starter, executable, upS, settings, dataDir, walDir } = etcd
   const access = accessTo(etcd, now)
   return {
@@ -15,7 +15,7 @@ export function asMember(etcd: FoundEtcd, now: Date): FoundMember {
     settings: { ...settings, 'data-dir': dataDir, ...(walDir === undefined ? {} : { 'wal-dir': walDir }) },
     access: { ...access, etcdctl: access.etcdctl ?? '' },
     clients: etcd.certificates.flatMap(({ path, chain }) => {
-      const key = keyOf(etcd, path)
+      const key = keyPathOf(etcd, path)
       return key === undefined || chain[0]?.isCa === true ? [] : [{ cert: path, key }]
     }),
   }

@@ -1,12 +1,16 @@
+import { allowedNamesInFileSince } from '#etcd/releases/changes.ts'
+import { flagIn } from '#etcd/releases/flag-defaults.ts'
 import { atLeast, minorSeries } from '#etcd/releases/versions.ts'
-import { flagIn } from '#etcd/settings/flag-defaults.ts'
 import type { ParseYaml, ReadSettings } from './settings.ts'
 
-/** A key of the configuration file for which etcd has no flag. */
+/**
+ * The common names that clients may have. Only the configuration file can set them, so this is no real flag of etcd.
+ */
 export const clientCommonNames = 'client-cert-allowed-cn'
 
 /** Reads etcd's configuration file as this release does, into the flags that have the same effect. */
 export function fromFile(text: string, release: string, parse: ParseYaml): Omit<ReadSettings, 'overridden'> {
+  // The release is empty if etcd is embedded in another program.
   const version = release === '' ? '3.6.0' : release
   const content = parsed(text, parse)
   // Keep `config-file` in the result, to show that the real settings are unknown.
@@ -39,23 +43,28 @@ function parsed(text: string, parse: ParseYaml): Record<string, unknown> | undef
 }
 
 /** Keys in a section become `SECTION.KEY`. */
-function leaves(content: Record<string, unknown>, above = ''): [string, unknown][] {
+function leaves(content: Record<string, unknown>, sectionPrefix = ''): [string, unknown][] {
   return Object.entries(content).flatMap(([key, value]): [string, unknown][] => {
-    if (isRecord(value)) return above === '' ? leaves(value, `${key}.`) : [[above + key, '']]
-    return value === null || textOf(value, false) === '' ? [] : [[above + key, value]]
+    if (isRecord(value)) return sectionPrefix === '' ? leaves(value, `${key}.`) : [[sectionPrefix + key, '']]
+    return value === null || textOf(value, false) === '' ? [] : [[sectionPrefix + key, value]]
   })
 }
 
+/** Returns the flag that a key of the file stands for, or undefined if this release ignores the key. */
 function flagFor(key: string, version: string): string | undefined {
-  const [, side, name = ''] = /^(client|peer)-transport-security\.(.+)$/.exec(key) ?? []
-  if (side !== undefined && name.startsWith('allowed-'))
-    return atLeast(version, '3.5.14') && /^allowed-(cn|hostname)$/.test(name) ? `${side}-cert-${name}` : undefined
-  const inSection = sectionKeys.test(name) ? `${side === 'peer' ? 'peer-' : ''}${name}` : ''
+  const [, portKind, name = ''] = /^(client|peer)-transport-security\.(.+)$/.exec(key) ?? []
+  if (portKind !== undefined && name.startsWith('allowed-'))
+    return atLeast(version, allowedNamesInFileSince) && /^allowed-(cn|hostname)$/.test(name)
+      ? `${portKind}-cert-${name}`
+      : undefined
+  // '' is the name of no flag, so it leads to undefined below.
+  const inSection = sectionKeys.test(name) ? `${portKind === 'peer' ? 'peer-' : ''}${name}` : ''
   const atTop = otherKeys.get(key) ?? (onlyFlags.test(key) || sectionKeys.test(key.replace(/^peer-/, '')) ? '' : key)
-  const flag = side === undefined ? atTop : inSection
+  const flag = portKind === undefined ? atTop : inSection
   return flagIn(flag, version) === undefined ? undefined : flag
 }
 
+/** The TLS settings, which count only inside `client-transport-security` and `peer-transport-security`. */
 const sectionKeys =
   /^((client-)?(cert|key)-file|(trusted-)?ca-file|client-cert-auth|auto-tls|skip-client-san-verification)$/
 
@@ -63,6 +72,7 @@ const sectionKeys =
 const onlyFlags =
   /^(config-file|version|raft-(read|write)-timeout|socket-reuse-.*|.*-crl-file|.*-cert-allowed-.*|experimental-(peer-skip-client-san-verification|snapshot-catchup-entries))$/
 
+/** The keys whose flags have another name. */
 const otherKeys: ReadonlyMap<string, string> = new Map([
   ['experimental-snapshot-catch-up-entries', 'experimental-snapshot-catchup-entries'],
   ['socket-options.reuse-port', 'socket-reuse-port'],

@@ -10,26 +10,29 @@ import { asMember } from './as-member.ts'
 import { findEtcd } from './find-etcd.ts'
 
 /**
- * Reads all hosts, also with members that another tool has set up: the returned cluster tells how to reach these. Only
- * for commands that change no member, and for `adopt`. With `lendsNothing`, a member whose host has no etcdctl is
- * found, but not asked.
+ * Reads all hosts, including members that another tool has set up. In the returned cluster, `node.found` says how to
+ * reach such a member. Only for commands that change no member, and for `adopt`. `more` are further scripts to run on
+ * each host.
+ *
+ * A host without etcdctl is lent a temporary one. With `lendsNothing` it is not, so its member is detected, but not
+ * queried.
  */
 export async function observeMembers(
   context: ObserveContext & { lendsNothing?: true },
   more: readonly ProbeOf[] = [],
 ): Promise<{ cluster: Cluster; observed: ObservedState }> {
-  return withFoundMembers(context, await observeHosts(context, more), more)
+  return withUnmanagedMembers(context, await observeHosts(context, more), more)
 }
 
 /** Works like `observeMembers`, for a caller that has just read the hosts. */
-export async function withFoundMembers(
+export async function withUnmanagedMembers(
   context: ObserveContext & { lendsNothing?: true },
   observed: ObservedState,
   more: readonly ProbeOf[] = [],
 ): Promise<{ cluster: Cluster; observed: ObservedState }> {
   const { cluster } = context
-  const others = cluster.nodes.filter((node) => runsAsFound(cluster, node, reached(observed, node.name)))
-  if (others.length === 0) return { cluster, observed }
+  const unmanagedNodes = cluster.nodes.filter((node) => runsUnmanaged(cluster, node, reached(observed, node.name)))
+  if (unmanagedNodes.length === 0) return { cluster, observed }
   const now = new Date()
   const onLendingError = (host: string, { message }: Error): void =>
     context.emit({
@@ -39,22 +42,26 @@ export async function withFoundMembers(
       next: [`install etcdctl on the host, or set binaries in the inventory: ${manual('docs/air-gapped.md')}`],
     })
   const lending = { ...context, onLendingError, isRefused: () => context.lendsNothing === true }
-  const found = await Promise.all(
-    others.map(async (node): Promise<[string, Node]> => {
+  const nodeEntries = await Promise.all(
+    unmanagedNodes.map(async (node): Promise<[string, Node]> => {
       const all = await findEtcd(lending, node.name, layoutOf(cluster).adminDir).catch(() => [])
-      const own = all.find(({ dataDir }) => [clusterOn(cluster, node).paths.data, node.foundData].includes(dataDir))
-      return [node.name, own === undefined ? node : { ...node, found: asMember(own, now) }]
+      // A host may run several etcds. The node's is the one with its data directory, or with the directory from which
+      // that data has yet to be converted (`foundData`).
+      const etcdOfNode = all.find(({ dataDir }) =>
+        [clusterOn(cluster, node).paths.data, node.foundData].includes(dataDir),
+      )
+      return [node.name, etcdOfNode === undefined ? node : { ...node, found: asMember(etcdOfNode, now) }]
     }),
   )
-  const byName = new Map(found)
-  const withFound = { ...cluster, nodes: cluster.nodes.map((node) => byName.get(node.name) ?? node) }
-  return { cluster: withFound, observed: await observeHosts({ ...context, cluster: withFound }, more) }
+  const byName = new Map(nodeEntries)
+  const withUnmanaged = { ...cluster, nodes: cluster.nodes.map((node) => byName.get(node.name) ?? node) }
+  return { cluster: withUnmanaged, observed: await observeHosts({ ...context, cluster: withUnmanaged }, more) }
 }
 
-/** Our service does not run, but an etcd of another tool uses the data directory of this node. */
-function runsAsFound(cluster: Cluster, node: Node, on: ReachedHost | undefined): boolean {
+/** Whether etcd-deploy's service is not running, while an etcd of another tool uses the data directory of this node. */
+function runsUnmanaged(cluster: Cluster, node: Node, hostState: ReachedHost | undefined): boolean {
   return (
-    on?.process === undefined &&
-    (on?.others ?? []).some((other) => heldData(clusterOn(cluster, node), other).length > 0)
+    hostState?.process === undefined &&
+    (hostState?.others ?? []).some((other) => heldData(clusterOn(cluster, node), other).length > 0)
   )
 }

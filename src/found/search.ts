@@ -4,7 +4,7 @@ import type { Emit } from '#engine/events.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Connection } from '#host/host.ts'
-import { foundEtcd, type FoundEtcd } from './etcd.ts'
+import { resolveUnmanagedEtcd, type UnmanagedEtcd } from './etcd.ts'
 import { readProcesses } from './processes.ts'
 
 export interface Searching {
@@ -14,7 +14,11 @@ export interface Searching {
 }
 
 /** Finds every running etcd on a host, and leaves no file there. `folder` is also searched for client certificates. */
-export async function searchEtcd({ connections, signal }: Searching, name: string, folder = ''): Promise<FoundEtcd[]> {
+export async function searchEtcd(
+  { connections, signal }: Searching,
+  name: string,
+  folder = '',
+): Promise<UnmanagedEtcd[]> {
   const host = hostOf(connections, name)
   const options = { what: 'look for etcd', signal, timeoutMs: 30_000 }
   const { code, stdout, stderr } = await runScript(host, { text: findEtcd, args: [folder] }, options)
@@ -25,7 +29,7 @@ export async function searchEtcd({ connections, signal }: Searching, name: strin
       tried: options.what,
       answered: stderr,
     })
-  return Promise.all(readProcesses(stdout).map(foundEtcd))
+  return Promise.all(readProcesses(stdout).map(resolveUnmanagedEtcd))
 }
 
 const findEtcd = shellFile(import.meta.url, './find-etcd.sh')

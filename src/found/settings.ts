@@ -1,22 +1,22 @@
-import { flagIn } from '#etcd/settings/flag-defaults.ts'
-import { flags, type Flag, type FlagName } from '#etcd/settings/flags.ts'
+import { flagIn } from '#etcd/releases/flag-defaults.ts'
+import { flags, type Flag, type FlagName } from '#etcd/releases/flags.ts'
 import { fromFile } from './config-file.ts'
-import type { FoundProcess } from './processes.ts'
+import type { UnmanagedProcess } from './processes.ts'
 
 /** The settings of a running etcd, by the names of its flags. */
-export type FoundSettings = Readonly<Record<string, string>>
+export type UnmanagedSettings = Readonly<Record<string, string>>
 
-type Sources = Pick<FoundProcess, 'arguments' | 'environment' | 'config' | 'version'>
+type Sources = Pick<UnmanagedProcess, 'arguments' | 'environment' | 'config' | 'version'>
 
 export interface ReadSettings {
-  settings: FoundSettings
+  settings: UnmanagedSettings
   /** Flags, variables and keys that are set, but have no effect in this release. Their values may be secret. */
   ignored: string[]
   /** Flags and variables that have no effect, because etcd has a configuration file. */
   overridden: string[]
 }
 
-export async function settingsOf(process: Sources): Promise<FoundSettings> {
+export async function resolveProcessSettings(process: Sources): Promise<UnmanagedSettings> {
   const parse = process.config === undefined ? undefined : (await import('yaml')).parse
   return readSettings(process, (text, options) => parse?.(text, options)).settings
 }
@@ -24,41 +24,47 @@ export async function settingsOf(process: Sources): Promise<FoundSettings> {
 export type ParseYaml = (text: string, options: object) => unknown
 
 /**
- * If etcd has a configuration file, it ignores all flags and variables. Otherwise flags override variables. An empty
- * value counts as not set.
+ * Works out the effective settings of an etcd that another tool has started, by the rules of etcd: a configuration file
+ * makes it ignore all flags and variables, and otherwise flags override variables. An empty value counts as not set.
  */
 export function readSettings(
   { arguments: words, environment, config, version }: Sources,
   parse: ParseYaml,
 ): ReadSettings {
   const variables = fromEnvironment(environment)
-  const given = fromArguments(words)
+  const argumentFlags = fromArguments(words)
   if (config !== undefined) {
     const { settings, ignored } = fromFile(config, version, parse)
-    const beside = [...variables.map(({ name }) => name), ...[...given.keys()].map((name) => `--${name}`)]
-    const others = beside.filter((name) => name !== 'ETCD_CONFIG_FILE' && name !== '--config-file')
-    return { settings: inOwnForm(Object.entries(settings)), ignored, overridden: others }
+    const setNames = [...variables.map(({ name }) => name), ...[...argumentFlags.keys()].map((name) => `--${name}`)]
+    const others = setNames.filter((name) => name !== 'ETCD_CONFIG_FILE' && name !== '--config-file')
+    return { settings: normalized(Object.entries(settings)), ignored, overridden: others }
   }
-  // etcd starts with an unknown variable, but not with an unknown flag: so each flag has an effect.
-  const isRead = (flag: string): boolean =>
+  // etcd ignores an unknown variable, but does not start with an unknown flag. So only the variables need this filter.
+  const isKnownToEtcd = (flag: string): boolean =>
     flag !== 'version' && (version === '' || flagIn(flag, version) !== undefined)
-  const read = variables.flatMap(({ flag, value }): [string, string][] => (isRead(flag) ? [[flag, value]] : []))
+  const variableFlags = variables.flatMap(({ flag, value }): [string, string][] =>
+    isKnownToEtcd(flag) ? [[flag, value]] : [],
+  )
   return {
-    settings: inOwnForm([...new Map([...read, ...given])]),
-    ignored: variables.flatMap(({ name, flag }) => (isRead(flag) ? [] : [name])),
+    settings: normalized([...new Map([...variableFlags, ...argumentFlags])]),
+    ignored: variables.flatMap(({ name, flag }) => (isKnownToEtcd(flag) ? [] : [name])),
     overridden: [],
   }
 }
 
-function inOwnForm(entries: readonly [string, string][]): FoundSettings {
+function normalized(entries: readonly [string, string][]): UnmanagedSettings {
   return Object.fromEntries(
-    entries.flatMap(([name, value]) => (value === '' ? [] : [[name, ownForm(flagOf(name)?.type, value)]])),
+    entries.flatMap(([name, value]) => (value === '' ? [] : [[name, normalizedValue(flagOf(name)?.type, value)]])),
   )
 }
 
-/** Go also accepts `1`, `t` and `True`, which kubespray writes, and numbers such as `0x10`, `010` and `1_000`. */
-function ownForm(type: Flag['type'] | undefined, value: string): string {
+/**
+ * Gives each value one spelling. Go reads `1`, `t` and `True` as `true`, and accepts numbers such as `0x10`, `010`
+ * (octal) and `1_000`.
+ */
+function normalizedValue(type: Flag['type'] | undefined, value: string): string {
   if (type === 'bool') return onOrOff(value)
+  // Feature gates are a list such as `A=true,B=false`.
   if (type === 'gates')
     return value
       .replaceAll(' ', '')
@@ -82,6 +88,7 @@ function fromEnvironment(lines: readonly string[]): { name: string; flag: string
   return [...latest.values()].flatMap((line) => {
     const [, name, value = ''] = /^(ETCD_\w+)=(.+)$/s.exec(line) ?? []
     if (name === undefined || name === 'ETCD_UNSUPPORTED_ARCH') return []
+    // etcd reads only variables in upper case. Any other name is left as it is, so that it matches no flag.
     const flag = name === name.toUpperCase() ? name.slice('ETCD_'.length).toLowerCase().replaceAll('_', '-') : name
     return [{ name, flag, value }]
   })
@@ -89,15 +96,16 @@ function fromEnvironment(lines: readonly string[]): { name: string; flag: string
 
 /** Go's rules: `--name=value`, `-name value`, and `--name` for a switch. */
 function fromArguments(words: readonly string[]): Map<string, string> {
-  const found = new Map<string, string>()
-  for (let at = 0; at < words.length; at++) {
-    const [, name, value] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(words[at] ?? '') ?? []
+  const values = new Map<string, string>()
+  for (let index = 0; index < words.length; index++) {
+    const [, name, value] = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(words[index] ?? '') ?? []
     if (name === undefined) continue
     const type = flagOf(name)?.type
-    const isSwitch = type === undefined ? (words[at + 1] ?? '-').startsWith('-') : type === 'bool'
-    found.set(name, value ?? (isSwitch ? 'true' : (words[++at] ?? '')))
+    // An unknown flag counts as a switch if no value follows it.
+    const isSwitch = type === undefined ? (words[index + 1] ?? '-').startsWith('-') : type === 'bool'
+    values.set(name, value ?? (isSwitch ? 'true' : (words[++index] ?? '')))
   }
-  return found
+  return values
 }
 
 function flagOf(name: string): Flag | undefined {

@@ -21,14 +21,16 @@ interface Unit {
  * may be none: a unit such as rc-local.service has other work at the next boot.
  */
 export function sharedWith(pid: string, { name, type, mainPid, tasks, runsContainer }: Unit): string[] | undefined {
-  const own = runsContainer ? tasks.filter(({ program }) => launchers.test(program) || runtimes.test(program)) : []
-  const ownPids = new Set([...withLaunchers(pid, tasks), ...own.map((task) => task.pid)])
+  const containerTasks = runsContainer
+    ? tasks.filter(({ program }) => launchers.test(program) || runtimes.test(program))
+    : []
+  const etcdPids = new Set([...withLaunchers(pid, tasks), ...containerTasks.map((task) => task.pid)])
   // systemd keeps this process for the session of a unit with PAMName.
-  const others = tasks.filter((task) => !ownPids.has(task.pid) && task.name !== '(sd-pam)')
+  const others = tasks.filter((task) => !etcdPids.has(task.pid) && task.name !== '(sd-pam)')
   if (others.length > 0) return [...new Set(others.map((task) => task.name))]
   // A script of SysV init leaves systemd without a main process.
   if (/^0?$/.test(mainPid) || type === 'forking' || type === 'oneshot') return /etcd/i.test(name) ? undefined : []
-  return ownPids.has(mainPid) ? undefined : []
+  return etcdPids.has(mainPid) ? undefined : []
 }
 
 /** Parses `PID PARENT PROGRAM NAME`. */

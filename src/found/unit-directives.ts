@@ -1,9 +1,10 @@
-import { isDependency, wordsOf } from '#deployed/service/unit-lines.ts'
+import { isDependency, unitWords } from '#deployed/service/unit-lines.ts'
 
 /** The settings of a unit and its drop-ins, as lines `Key=value`. Each setting is in one of these lists. */
 export interface UnitDirectives {
+  /** Limits on memory, CPU, I/O and the network, such as `MemoryMax=`. */
   limits: string[]
-  /** One unit or path in each line, without those that every service or our own unit has. */
+  /** One unit or path in each line, without those that every service or the unit of etcd-deploy has anyway. */
   dependencies: string[]
   /** What systemd does when the unit ends. */
   actions: string[]
@@ -11,49 +12,61 @@ export interface UnitDirectives {
 }
 
 /**
- * `lines` are those of `directives` in unit-files.sh, `after` is the order that systemd has computed, and `unit` is the
- * name of the unit.
+ * Reads the unit of an etcd that another tool has set up, and sorts the settings that are in effect by kind. `lines`
+ * are the `Key=value` lines of the unit and its drop-ins, in their order. `after` is the unit's property `After`, as
+ * systemd has computed it, and `unit` is its name.
  */
 export function readDirectives(lines: readonly string[], after = '', unit = ''): UnitDirectives {
-  const applied = effective(lines.slice(0, 2000).map((line) => withSpecifiers(line, unit)))
+  const applied = linesInEffect(lines.slice(0, maxLines).map((line) => withSpecifiers(line, unit)))
   const { limits = [], dependencies = [], actions = [], others = [] } = Object.groupBy(applied, kindOf)
-  // systemd derives the order after its own services, sockets and mounts from other settings.
-  const earlier = after.split(' ').filter((name) => /^(?!systemd-)\w[\w:.@-]*\.(service|target)$/.test(name))
-  const all = new Set([...dependencies, ...earlier.toSorted().map((name) => `After=${name}`)])
+  // Skip systemd's own services, and all sockets and mounts: systemd adds those to `After` because of other settings.
+  const orderedAfter = after.split(' ').filter((name) => /^(?!systemd-)\w[\w:.@-]*\.(service|target)$/.test(name))
+  const allDependencies = new Set([...dependencies, ...orderedAfter.toSorted().map((name) => `After=${name}`)])
   return {
-    // Our unit sets this limit too.
+    // The unit of etcd-deploy sets this limit too.
     limits: limits.filter((line) => line !== 'LimitNOFILE=65536'),
-    dependencies: [...all].filter((line) => !implied.test(line)),
+    dependencies: [...allDependencies].filter((line) => !implied.test(line)),
     actions,
     others,
   }
 }
 
+/** Limits on the size of the input, which comes from a host. */
+const maxLines = 2000
+const maxTargetsPerLine = 200
+
+/** The dependencies that every service, or the unit of etcd-deploy, has anyway. */
 const implied = /^((After|Wants)=(network|network-online|local-fs|sysinit|basic|syslog)|After=time-sync)\.target$/
 
-const limit =
+const limitSetting =
   /^(Memory(Min|Low|High|Max|Limit|SwapMax)|CPU(Affinity|Quota|Weight|Shares)|AllowedCPUs|IOWeight|Slice|Nice|OOMScoreAdjust|(CPU|IO)Scheduling[A-Za-z]+|TasksMax|Limit[A-Z]+|IPAddress(Allow|Deny)|IP(In|E)gressFilterPath|RestrictNetworkInterfaces)=/
 
 function kindOf(line: string): keyof UnitDirectives {
-  // Limits and dependencies reach the inventory. A remaining specifier could mean something else in our unit.
-  if (limit.test(line) && !/%[a-z]/i.test(line)) return 'limits'
+  // Limits and dependencies are copied to the inventory. Exclude lines that still have a specifier, because it could
+  // mean something else in the unit of etcd-deploy.
+  if (limitSetting.test(line) && !/%[a-z]/i.test(line)) return 'limits'
   if (isDependency(line) && /^\w+=[\w/]([\w:.@/+-]|\\x[\da-f]{2}){0,254}$/.test(line)) return 'dependencies'
   return /^(OnFailure|OnSuccess|FailureAction|StartLimitAction)=/.test(line) ? 'actions' : 'others'
 }
 
-/** Replaces the specifiers that stand for parts of the unit's name, as our unit has another name. */
+/**
+ * Replaces the specifiers that stand for parts of the unit's name, because the unit of etcd-deploy may have another
+ * name.
+ */
 function withSpecifiers(line: string, unit: string): string {
   const [, name, prefix = '', instance = ''] = /^(([^@]+)(?:@(.*))?)\.service$/.exec(unit) ?? []
   if (name === undefined) return line
   const parts: Record<string, string> = { n: unit, N: name, p: prefix, i: instance, j: prefix.replace(/.*-/, '') }
   return line.replaceAll(/%(.)/g, (specifier, letter: string) => {
-    const escaped = 'PIJ'.includes(letter) && !unit.includes('\\') ? parts[letter.toLowerCase()] : undefined
-    return parts[letter] ?? escaped?.replaceAll('-', '/') ?? specifier
+    // %P, %I and %J are the unescaped forms of %p, %i and %j, in which `-` stands for `/`. If the name has other
+    // escapes, they are not replaced.
+    const toUnescape = 'PIJ'.includes(letter) && !unit.includes('\\') ? parts[letter.toLowerCase()] : undefined
+    return parts[letter] ?? toUnescape?.replaceAll('-', '/') ?? specifier
   })
 }
 
 /** Applies the lines in their order, as systemd's load-fragment.c does. */
-function effective(lines: readonly string[]): string[] {
+function linesInEffect(lines: readonly string[]): string[] {
   let result: string[] = []
   for (const line of lines) {
     const [, name, value = ''] = /^(\w+=)(.*)$/s.exec(line) ?? []
@@ -62,7 +75,7 @@ function effective(lines: readonly string[]): string[] {
     if (relation.test(key)) result.push(...targetsOf(key, value).map((target) => key + target))
     else if (value === '') result = result.filter((earlier) => !resets(key, earlier))
     else if (isInvalid(line)) continue
-    else if (list.test(key)) result.push(line)
+    else if (additiveSetting.test(key)) result.push(line)
     else result = [...result.filter((earlier) => !earlier.startsWith(key)), line]
   }
   return result
@@ -75,15 +88,15 @@ const relation =
 /** systemd skips each word that is no unit or no absolute path, such as those of a comment after the value. */
 function targetsOf(key: string, value: string): string[] {
   const targets = key.endsWith('MountsFor=')
-    ? wordsOf(value).filter((word) => /^[/%]/.test(word))
+    ? unitWords(value).filter((word) => /^[/%]/.test(word))
     : value.split(/[ \t]+/).filter((word) => unitWord.test(word))
-  return targets.slice(0, 200)
+  return targets.slice(0, maxTargetsPerLine)
 }
 
 const unitWord = /^[\w:.@\\%-]+\.(service|socket|target|device|mount|automount|swap|timer|path|slice|scope)$|^%\w$/
 
 /** The lines of these settings add up. */
-const list =
+const additiveSetting =
   /^(IP(Address|\w+Path)|Restrict(Network|Address|FileSystems)|CPUAffinity|AllowedCPUs|Condition|Assert|IO\w+Max|IODevice|DeviceAllow|SocketBind|SystemCall(Filter|Architectures)|SupplementaryGroups|\w*Capabilit|LoadCredential|TemporaryFileSystem|Sockets|(Success|Restart\w+)ExitStatus|(\w+(Paths|Directories)|(Runtime|State|Cache|Logs|Configuration)Directory)=)/
 
 /** Whether an empty value of `key` removes an earlier line. */
@@ -92,9 +105,10 @@ function resets(key: string, earlier: string): boolean {
   return earlier.startsWith(key) || resetTogether.some((group) => group.test(key) && group.test(earlier))
 }
 
-/** systemd ignores an empty value of these settings, and of switches. */
+/** systemd ignores an empty value of these settings, as it does for a boolean one. */
 const needsValue = /^(Limit[A-Z]+|Slice|CPUSchedulingPriority|Restart|UMask|\w+Action|\w+Sec|StartLimit\w+)=/
 
+/** An empty value of one setting in a group resets the whole group. */
 const resetTogether = [
   /^Condition/,
   /^Assert/,
@@ -106,9 +120,12 @@ const resetTogether = [
   /^Inaccessible(Paths|Directories)=/,
 ]
 
-/** A unit has no comments after a value, and no quotes around a number. systemd then keeps the earlier value. */
+/**
+ * Whether systemd rejects the value and keeps the earlier one, as it does for a comment after a value or quotes around
+ * a number.
+ */
 function isInvalid(line: string): boolean {
   if (line.startsWith('Slice=')) return !/^Slice=[\w:.\\%-]+\.slice$/.test(line)
   if (/^\w+PathIsMountPoint=/.test(line)) return !/^\w+=\|?!?[/%]/.test(line)
-  return limit.test(line) && !list.test(line) && /[#;"']/.test(line)
+  return limitSetting.test(line) && !additiveSetting.test(line) && /[#;"']/.test(line)
 }

@@ -13,17 +13,19 @@ export async function cloneWarnings(
     const original = hosts.slice(0, index).find((other) => haveSameKey(host, other))
     return original === undefined ? [] : [{ host, original }]
   })
-  const identities = new Map<Host, ReturnType<typeof identityOf>>()
+  const identities = new Map<Host, ReturnType<typeof readMachineIdentity>>()
   for (const host of new Set(pairs.flatMap((pair) => [pair.host, pair.original])))
-    identities.set(host, identityOf(host, signal))
+    identities.set(host, readMachineIdentity(host, signal))
   const warnings = await Promise.all(
     pairs.map(async ({ host, original }) => {
-      const [own, its] = await Promise.all([identities.get(host), identities.get(original)])
-      if (own === undefined || its === undefined) return []
+      const [identity, originalIdentity] = await Promise.all([identities.get(host), identities.get(original)])
+      if (identity === undefined || originalIdentity === undefined) return []
       // A line of known_hosts with a pattern may match hosts that show other keys
-      const haveSameFile = own.keys.some((key) => its.keys.includes(key))
+      const haveSameFile = identity.keys.some((key) => originalIdentity.keys.includes(key))
       // Other checks report two addresses that lead to one machine
-      return !haveSameFile || own.machine === its.machine ? [] : [clone(host.name, original.name, own.id === its.id)]
+      return !haveSameFile || identity.machine === originalIdentity.machine
+        ? []
+        : [cloneWarning(host.name, original.name, identity.id === originalIdentity.id)]
     }),
   )
   return warnings.flat()
@@ -33,7 +35,7 @@ function haveSameKey({ hostKeys = [] }: Host, other: Host): boolean {
   return hostKeys.some((key) => other.hostKeys?.includes(key) === true)
 }
 
-function clone(host: string, original: string, hasSameId: boolean): Warning {
+function cloneWarning(host: string, original: string, hasSameId: boolean): Warning {
   return {
     code: 'host-cloned',
     message: `${host} is a clone of ${original}: both have the same SSH host key, so one host can pose as the other`,
@@ -48,8 +50,11 @@ function clone(host: string, original: string, hasSameId: boolean): Warning {
   }
 }
 
-/** `id` is the machine ID, which clones share. `machine` differs between machines, and even between containers. */
-async function identityOf(
+/**
+ * `id` is the machine ID, which clones share. `machine`, the boot ID and the network namespace, differs between
+ * machines, and even between containers. `keys` are the host keys in /etc/ssh.
+ */
+async function readMachineIdentity(
   host: Host,
   signal: AbortSignal,
 ): Promise<{ id: string; machine: string; keys: readonly string[] }> {

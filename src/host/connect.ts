@@ -24,7 +24,7 @@ export interface ConnectOptions extends LoginOptions, Reports {
 
 /** Logs in to one host. Resolves to `unreachable` if the host cannot be reached; rejects after an abort. */
 export async function connect(target: SshTarget, name: string, options: ConnectOptions): Promise<Connection> {
-  return connectBy(logins(), target, name, { ...options, ...(options.attempts ?? attempts()) })
+  return connectWith(createLogins(), target, name, { ...options, ...(options.attempts ?? attempts()) })
 }
 
 /**
@@ -41,19 +41,20 @@ export async function connectAll(
   },
 ): Promise<Map<string, Connection>> {
   const limit = pLimit(options.concurrency)
-  const oneQuestion = pLimit(1)
+  const oneQuestionAtATime = pLimit(1)
   const { confirmHostKey } = options
-  const asking: ConnectOptions & Attempting = {
+  // All logins share one record of earlier attempts, so that no wrong password is tried twice.
+  const connectOptions: ConnectOptions & Attempting = {
     ...options,
     ...(options.attempts ?? attempts()),
-    ...(confirmHostKey && { confirmHostKey: (...shown) => oneQuestion(() => confirmHostKey(...shown)) }),
+    ...(confirmHostKey && { confirmHostKey: (...shown) => oneQuestionAtATime(() => confirmHostKey(...shown)) }),
   }
-  const byTransport = logins()
+  const logins = createLogins()
   const outcomes = await Promise.allSettled(
-    [...targets].map(([name, places]) =>
+    [...targets].map(([name, addresses]) =>
       limit(async (): Promise<[string, Connection]> => {
         const timeoutMs = options.timeoutMsOf?.(name) ?? options.timeoutMs
-        const connection = await connectBy(byTransport, places, name, { ...asking, timeoutMs })
+        const connection = await connectWith(logins, addresses, name, { ...connectOptions, timeoutMs })
         options.onConnection?.(name, connection)
         return [name, connection]
       }),
@@ -61,6 +62,7 @@ export async function connectAll(
   )
   const failed = outcomes.find((outcome) => outcome.status === 'rejected')
   const connections = new Map(outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : [])))
+  // An unreachable host is a result, not a rejection. So only an abort or a bug fails here, and closes all connections.
   if (failed === undefined) {
     if (options.onWarning !== undefined)
       for (const warning of await cloneWarnings(connections, options.signal)) options.onWarning(warning)
@@ -70,18 +72,18 @@ export async function connectAll(
   throw failed.reason
 }
 
-type LogIn = (places: readonly SshTarget[], name: string, options: ConnectOptions & Attempting) => Promise<Host>
+type LogIn = (addresses: readonly SshTarget[], name: string, options: ConnectOptions & Attempting) => Promise<Host>
 type Logins = Record<SshTarget['transport'], LogIn>
 
-/** All hosts of a run use the same `Logins`, because they share jump hosts. */
-function logins(): Logins {
-  return { ssh2: loginBy(ssh2Transport), openssh: loginBy(openSshTransport) }
+/** Makes a login function for each SSH client. All hosts of a run use the same ones, because they share jump hosts. */
+function createLogins(): Logins {
+  return { ssh2: createLogin(ssh2Transport), openssh: createLogin(openSshTransport) }
 }
 
-function loginBy<C extends Connected, Way>(transport: Transport<C, Way>): LogIn {
+function createLogin<C extends Connected, Way>(transport: Transport<C, Way>): LogIn {
   const routes = jumpRoutes(transport)
-  return async (places, name, options) => {
-    const connection = await logInAtAny(transport, routes, places, name, options)
+  return async (addresses, name, options) => {
+    const connection = await logInAtAny(transport, routes, addresses, name, options)
     const escalation = await escalate(name, connection.target, options).catch((error: unknown) => {
       connection.end()
       throw error
@@ -93,24 +95,27 @@ function loginBy<C extends Connected, Way>(transport: Transport<C, Way>): LogIn 
   }
 }
 
-async function connectBy(
-  byTransport: Logins,
-  places: SshTarget | readonly SshTarget[],
+async function connectWith(
+  logins: Logins,
+  addresses: SshTarget | readonly SshTarget[],
   name: string,
   options: ConnectOptions & Attempting,
 ): Promise<Connection> {
   try {
     options.signal.throwIfAborted()
-    const all = [places].flat()
-    const logIn = byTransport[all[0]?.transport ?? 'ssh2']
-    return { kind: 'connected', host: await logIn(all, name, options) }
+    const targets = [addresses].flat()
+    const logIn = logins[targets[0]?.transport ?? 'ssh2']
+    return { kind: 'connected', host: await logIn(targets, name, options) }
   } catch (error) {
     if (options.signal.aborted || !(error instanceof DeployError)) throw error
     return { kind: 'unreachable', error }
   }
 }
 
-/** Asks for the sudo password before the first command, because a command's deadline would run during the question. */
+/**
+ * Decides how the SSH user becomes root. Asks for the sudo password now, because a command's deadline would run during
+ * the question.
+ */
 async function escalate(name: string, target: SshTarget, options: Attempting): Promise<Escalation> {
   if (target.user === 'root' || target.sudo === false) return { kind: 'none' }
   const { password: source } = target.sudo
@@ -120,6 +125,8 @@ async function escalate(name: string, target: SshTarget, options: Attempting): P
   return {
     kind: 'sudo-password',
     password,
+    // A password that several hosts share is tried on one of them first, so that a wrong one cannot lock the account.
+    // `turn` waits for that first try, and `refusedAt` tells where the password has failed.
     turn: () => tries.turn('sudo', source, name),
     refusedAt: () => tries.refusedAt('sudo', source, name),
   }

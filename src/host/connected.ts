@@ -4,7 +4,7 @@ import type { SshTarget } from '#inventory/model.ts'
 export interface Connected {
   /** The real address and user, after applying the OpenSSH configuration. */
   target: SshTarget
-  /** See Host. */
+  /** The host's SSH host keys that are known from the login, in base64. */
   hostKeys: readonly string[]
   /** Resolves when the connection has ended, with the error that ended it. */
   ended: Promise<Error | undefined>

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 
-/** One host, as other directories use it. Only `src/host` knows SSH, quoting and sudo. */
+/** An SSH connection to one host, for the rest of the program. Only `src/host` knows SSH, quoting and sudo. */
 export interface Host {
   readonly name: string
   /** `user@host:port`, for messages. */
@@ -8,9 +8,9 @@ export interface Host {
   /** The host's SSH host keys that are known from the login, in base64. */
   readonly hostKeys?: readonly string[]
   /**
-   * Runs blocks of POSIX shell in order, as root (through sudo if the SSH user is not root), in one command and one
-   * round trip. A failed block is a result. The promise rejects only after a lost connection, a refused sudo, a missed
-   * deadline or an abort.
+   * Runs several POSIX shell scripts ("blocks") in order, as root (through sudo if the SSH user is not root), in one
+   * command and one round trip. A failed block is a result. The promise rejects only after a lost connection, a refused
+   * sudo, a missed deadline or an abort.
    */
   run(blocks: readonly Script[], options: RunOptions): Promise<RunResult>
   /**
@@ -19,9 +19,10 @@ export interface Host {
    */
   stream(words: readonly string[], options: StreamOptions): Promise<StreamEnd>
   /**
-   * Takes the host's lock and runs the blocks (without files) in the same command. A process on the host holds the lock
-   * until `release`, until the connection ends, or until no keep-alive has arrived for 50 s. The next controller that
-   * takes the lock first ends our remaining scripts.
+   * Takes the host's lock, which keeps two runs of etcd-deploy from changing it at the same time, and runs the blocks
+   * (without files) in the same command. A process on the host holds the lock until `release`, until the connection
+   * ends, or until no keep-alive has arrived for 50 s. The next run that takes the lock first ends our remaining
+   * scripts.
    */
   lock(fence: Fence, blocks: readonly Script[], options: LockOptions): Promise<Locked | HeldByOther>
   /** Opens a TCP connection through sshd, for TLS handshakes. Rejects with `ForwardingRefused` if sshd forbids it. */
@@ -31,7 +32,7 @@ export interface Host {
    * host and one SSH session.
    */
   dialByShell?(address: string, port: number, signal: AbortSignal): Promise<Duplex>
-  /** The totals of this connection. */
+  /** The commands and bytes of this connection so far. */
   readonly cost: { commands: number; bytesSent: number; bytesReceived: number }
   close(): void
   /** Settles when either side has ended the connection. */
@@ -89,11 +90,13 @@ export interface RunOptions {
   /** The purpose of the command, for --verbose and errors, such as 'read the host'. */
   what: string
   signal: AbortSignal
-  /** The deadline for the whole command. Progress extends it: of an upload, of `stdoutTo`, or of `report_growth`. */
+  /** The deadline for the whole command. Any progress extends it: see `onUpload`, `onProgress` and `stdoutTo`. */
   timeoutMs: number
   /** With `stop`, the default, the blocks after a failed one do not run. */
   afterFailure?: 'stop' | 'continue'
-  /** The blocks only read, and are independent of each other. So a further probe can join them. */
+  /**
+   * The blocks only read, and are independent of each other, so further such blocks can be added to the same command.
+   */
   isProbe?: true
   onBlock?: (index: number, phase: 'begin' | 'end', code?: number) => void
   /** Receives each line of a block's stdout as soon as it is complete. */
@@ -113,9 +116,9 @@ export interface RunOptions {
    */
   stdoutTo?: (chunk: Uint8Array) => void
   /**
-   * Required for scripts that change the host: the script refuses to run if this run no longer holds the lock. Child
-   * processes are recognised by an open file descriptor, which sudo would close: use runuser or setpriv within a
-   * script.
+   * Required for scripts that change the host: the script refuses to run if this run no longer holds the lock. Such a
+   * script must change its user with runuser or setpriv, not sudo. The next holder of the lock finds its child
+   * processes by an inherited file descriptor, which sudo would close.
    */
   fence?: Fence
 }
@@ -144,7 +147,10 @@ export type OutputStream = 'stdout' | 'stderr'
 /** `ended`: whether the host confirmed that the command has ended. */
 export type StreamEnd = { kind: 'exit'; code: number } | { kind: 'interrupted'; ended: boolean }
 
-/** The lock under which a change runs. */
+/**
+ * Identifies a run's lock on a host. It serves as a fencing token: a script with a fence runs only while that run holds
+ * the lock.
+ */
 export interface Fence {
   /** The directory of the lock on the host, below /run. */
   dir: string
@@ -152,13 +158,16 @@ export interface Fence {
   token: string
   /** Describes the holder to other users, such as `ana@laptop, up, since 12:04`. */
   holder: string
-  /** Directories to search for temporary files after a power cut, which loses the list of such files in /run. */
+  /** Where to look for the temporary files of an interrupted run, if a power cut has lost their list in /run. */
   folders?: readonly string[]
   log?: LockLog | undefined
   keeper?: LockKeeper
 }
 
-/** A file on each host to which the lock's process appends lines. This costs no round trip and never fails a run. */
+/**
+ * A log file on each host, to which the process that holds the lock appends lines. This costs no round trip and never
+ * fails a run.
+ */
 export interface LockLog {
   path: string
   /** Runs when a host's lock is taken. The returned function runs just before the release, even of a lost lock. */
@@ -167,7 +176,7 @@ export interface LockLog {
   onChange(): void
 }
 
-/** Work that accompanies the locks of a run, such as storing the shared state. */
+/** Hooks that run when a run takes, uses and releases its locks, for example to update the hosts' copy of `pki/`. */
 export interface LockKeeper {
   /** Runs on each host in the command that takes its lock. It must not fail. */
   probe: Script

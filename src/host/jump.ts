@@ -5,15 +5,18 @@ import type { Attempting } from './ssh2/client.ts'
 import type { Transport } from './transport.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
-/** The route to a target. If it leads through jump hosts, they are already logged in. */
+/**
+ * The route to a target. If it leads through jump hosts, they are already logged in. `way` is what the SSH client needs
+ * to open the connection. Call `leave` when that connection has ended, to release the jump hosts.
+ */
 export interface Route<Way> {
   way: Way
   leave: () => void
 }
 
 /**
- * Finds routes. All nodes behind a jump host share one connection to it, which is closed after the last of them.
- * `abandoned` aborts when this route is no longer needed, although the run continues.
+ * Finds the route to a target. All nodes behind a jump host share one connection to it, which is closed when the last
+ * of them leaves. `abandoned` aborts when this route is no longer needed, although the run continues.
  */
 export type FindRoute<Way> = (
   name: string,
@@ -22,18 +25,20 @@ export type FindRoute<Way> = (
   abandoned: AbortSignal,
 ) => Promise<Route<Way>>
 
+/** Returns a `FindRoute` with its own pool of connections to jump hosts. `transport` is the SSH client. */
 export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way>): FindRoute<Way> {
-  const open = new Map<string, Entry<C>>()
+  const jumpConnections = new Map<string, JumpConnection<C>>()
 
-  const enter = async (
+  const logInToHop = async (
     hop: SshTarget,
-    before: SshTarget[],
+    earlierHops: SshTarget[],
     options: Attempting,
     abandoned: AbortSignal,
   ): Promise<C> => {
     const name = `jump host ${hop.host}`
-    options.past.of(name, hop).mayBegin(options.askPerson !== undefined)
-    const route = await find(name, hop, before, options, abandoned)
+    // Throws if an earlier login of this run was refused, or needed a second factor that nobody can enter now.
+    options.past.of(name, hop).throwIfNotRepeatable(options.askPerson !== undefined)
+    const route = await findRoute(name, hop, earlierHops, options, abandoned)
     const signal = AbortSignal.any([options.signal, abandoned])
     try {
       const connection = await transport.logIn(name, hop, route.way, { ...options, signal }, [])
@@ -41,13 +46,17 @@ export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way
       return connection
     } catch (error) {
       route.leave()
-      throw error instanceof HostSilent ? ofJumpHost(error) : error
+      throw error instanceof HostSilent ? asJumpHostError(error) : error
     }
   }
 
-  const begin = (hop: SshTarget, before: SshTarget[], options: Attempting): Entry<C> => {
+  const startHopLogin = (hop: SshTarget, earlierHops: SshTarget[], options: Attempting): JumpConnection<C> => {
     const abandon = new AbortController()
-    const entry: Entry<C> = { connection: enter(hop, before, options, abandon.signal), users: 0, abandon }
+    const entry: JumpConnection<C> = {
+      connection: logInToHop(hop, earlierHops, options, abandon.signal),
+      users: 0,
+      abandon,
+    }
     entry.connection.then(
       () => (entry.abandon = undefined),
       () => {},
@@ -55,22 +64,23 @@ export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way
     return entry
   }
 
-  const find = async (
+  const findRoute = async (
     name: string,
     target: SshTarget,
-    jump: SshTarget[],
+    hops: SshTarget[],
     options: Attempting,
     abandoned: AbortSignal,
   ): Promise<Route<Way>> => {
-    const hop = jump.at(-1)
-    if (hop === undefined) return { way: transport.direct(name, target), leave: () => {} }
-    const key = JSON.stringify(jump)
-    const entry = open.get(key) ?? begin(hop, jump.slice(0, -1), options)
-    open.set(key, entry)
+    // The last jump host connects to the target. Logging in to it finds its own route through the earlier ones.
+    const lastHop = hops.at(-1)
+    if (lastHop === undefined) return { way: transport.direct(name, target), leave: () => {} }
+    const key = JSON.stringify(hops)
+    const entry = jumpConnections.get(key) ?? startHopLogin(lastHop, hops.slice(0, -1), options)
+    jumpConnections.set(key, entry)
     entry.users++
-    const leave = once(() => {
+    const release = once(() => {
       if (--entry.users > 0) return
-      open.delete(key)
+      jumpConnections.delete(key)
       entry.abandon?.abort()
       entry.connection.then(
         (connection) => connection.end(),
@@ -79,23 +89,26 @@ export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way
     })
     try {
       const connection = await unlessAborted(entry.connection, abandoned)
-      return { way: transport.through(connection, target), leave }
+      return { way: transport.through(connection, target), leave: release }
     } catch (error) {
-      leave()
+      release()
       throw error
     }
   }
-  return (name, target, options, abandoned) => find(name, target, target.jump, options, abandoned)
+  return (name, target, options, abandoned) => findRoute(name, target, target.jump, options, abandoned)
 }
 
-/** If a jump host is silent, nothing is known about the hosts behind it. */
-function ofJumpHost({ code, message, host, tried, answered, next, exitCode }: HostSilent): DeployError {
+/**
+ * `HostSilent` suggests that a node is down. A silent jump host says nothing about the nodes, so make it a plain error.
+ */
+function asJumpHostError({ code, message, host, tried, answered, next, exitCode }: HostSilent): DeployError {
   return new DeployError({ code, message, host, tried, answered, next, exitCode })
 }
 
 /** A connection to a jump host. */
-interface Entry<C> {
+interface JumpConnection<C> {
   connection: Promise<C>
+  /** The number of routes that use the connection or wait for it. */
   users: number
   /** Cancels the login when no node waits for it any more. Not set once the jump host is logged in. */
   abandon: AbortController | undefined

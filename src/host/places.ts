@@ -5,8 +5,8 @@ import type { SshTarget } from '#inventory/model.ts'
 import type { Connected } from './connected.ts'
 import type { FindRoute } from './jump.ts'
 import { confirmOnce } from './known-hosts/confirm-once.ts'
-import { lookUp } from './known-hosts/host-key.ts'
-import { noneAnswered, type Failure } from './none-answered.ts'
+import { lookUpHostKeys } from './known-hosts/host-key.ts'
+import { noneAnswered, type LoginFailure } from './none-answered.ts'
 import { preferredSuccess } from './preferred-success.ts'
 import type { Attempting, LoginOptions } from './ssh2/client.ts'
 import type { Transport } from './transport.ts'
@@ -22,35 +22,37 @@ export async function logInAtAny<C extends Connected, Way>(
   name: string,
   options: Attempting,
 ): Promise<C> {
-  const places = distinct(await Promise.all(targets.map((target) => transport.resolve(target))))
-  const confirm = options.confirmHostKey && confirmOnce(name, options.confirmHostKey, places.length, graceMs)
-  const attempts = places.map((target, index) => {
+  const addresses = distinct(await Promise.all(targets.map((target) => transport.resolve(target))))
+  const hostKeyQuestion = options.confirmHostKey && confirmOnce(name, options.confirmHostKey, addresses.length, graceMs)
+  const attempts = addresses.map((target, index) => {
     const abandon = new AbortController()
     const connection = logIn(transport, routes, target, name, options, {
       abandoned: abandon.signal,
-      others: places.filter((place) => place !== target),
-      ...(confirm && { confirmHostKey: confirm.at(index) }),
-    }).finally(() => confirm?.settled(index))
+      others: addresses.filter((address) => address !== target),
+      ...(hostKeyQuestion && { confirmHostKey: hostKeyQuestion.at(index) }),
+    }).finally(() => hostKeyQuestion?.settled(index))
     return { target, abandon, connection }
   })
-  const best = await preferredSuccess(
+  const winnerIndex = await preferredSuccess(
     attempts.map(({ connection }) => connection),
     graceMs,
   )
-  const found = best === undefined ? undefined : attempts[best]
-  if (found === undefined) {
+  const winner = winnerIndex === undefined ? undefined : attempts[winnerIndex]
+  if (winner === undefined) {
     options.signal.throwIfAborted()
-    throw whyNone(name, places, await Promise.allSettled(attempts.map(({ connection }) => connection)))
+    throw combinedError(name, addresses, await Promise.allSettled(attempts.map(({ connection }) => connection)))
   }
-  await Promise.all(attempts.slice(attempts.indexOf(found) + 1).map(untilKeyIsSaved))
-  for (const loser of attempts.filter((attempt) => attempt !== found)) {
+  // While a host changes its address, the old one is preferred and may still win. Before the logins at the new
+  // addresses are cancelled, give them the time to save the host key.
+  await Promise.all(attempts.slice(attempts.indexOf(winner) + 1).map(untilKeyIsSaved))
+  for (const loser of attempts.filter((attempt) => attempt !== winner)) {
     loser.abandon.abort()
     loser.connection.then(
       (connection) => connection.end(),
       () => {},
     )
   }
-  return found.connection
+  return winner.connection
 }
 
 /** How long to wait for a preferred address after another one has answered. */
@@ -67,18 +69,22 @@ async function untilKeyIsSaved({
   target: SshTarget
   connection: Promise<unknown>
 }): Promise<void> {
-  const known = await lookUp(target).catch(() => undefined)
-  if (known?.lines.length === 0)
-    await Promise.race([connection.catch(() => {}), sleep(newAddressMs, undefined, { ref: false })])
+  const knownHostKeys = await lookUpHostKeys(target).catch(() => undefined)
+  if (knownHostKeys?.lines.length === 0)
+    await Promise.race([connection.catch(() => {}), sleep(newAddressWaitMs, undefined, { ref: false })])
 }
 
-const newAddressMs = 5000
+const newAddressWaitMs = 5000
 
 /** Removes duplicates: two names may lead to the same address in OpenSSH's configuration. */
 function distinct(targets: readonly SshTarget[]): SshTarget[] {
+  // `defaulted` only says where the settings came from, so it does not count.
   return [...new Map(targets.map((target) => [JSON.stringify({ ...target, defaulted: [] }), target])).values()]
 }
 
+/**
+ * Logs in at one address. `abandoned` aborts when another address has won, and `others` are the host's other addresses.
+ */
 async function logIn<C extends Connected, Way>(
   transport: Transport<C, Way>,
   routes: FindRoute<Way>,
@@ -91,12 +97,14 @@ async function logIn<C extends Connected, Way>(
     ...confirm
   }: Pick<LoginOptions, 'confirmHostKey'> & { abandoned: AbortSignal; others: readonly SshTarget[] },
 ): Promise<C> {
-  options.past.of(name, target).mayBegin(options.askPerson !== undefined)
+  // Throws if an earlier login of this run was refused, or needed a second factor that nobody can enter now.
+  options.past.of(name, target).throwIfNotRepeatable(options.askPerson !== undefined)
   // Do not pass `confirm` to the route: it is for this host's key, and jump hosts have their own keys.
   const route = await routes(name, target, options, abandoned)
   const signal = AbortSignal.any([options.signal, abandoned])
   try {
     const connection = await transport.logIn(name, target, route.way, { ...options, ...confirm, signal }, others)
+    // The route may use a shared connection to a jump host, which `leave` releases.
     void connection.ended.then(route.leave)
     return connection
   } catch (error) {
@@ -105,13 +113,13 @@ async function logIn<C extends Connected, Way>(
   }
 }
 
-function whyNone(
+function combinedError(
   name: string,
-  places: readonly SshTarget[],
+  addresses: readonly SshTarget[],
   outcomes: readonly PromiseSettledResult<unknown>[],
 ): unknown {
-  const failures: Failure[] = []
-  for (const [index, target] of places.entries()) {
+  const failures: LoginFailure[] = []
+  for (const [index, target] of addresses.entries()) {
     const outcome = outcomes[index]
     const error: unknown = outcome?.status === 'rejected' ? outcome.reason : undefined
     if (!(error instanceof DeployError)) return error

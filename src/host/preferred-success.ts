@@ -7,13 +7,14 @@ export async function preferredSuccess(
   graceMs: number,
 ): Promise<number | undefined> {
   const { promise, resolve } = Promise.withResolvers<number | undefined>()
+  /** Undefined while the attempt is pending. */
   const succeeded: (boolean | undefined)[] = attempts.map(() => undefined)
   let grace: NodeJS.Timeout | undefined
-  const decide = (isOver: boolean): void => {
+  const decide = (isGraceOver: boolean): void => {
     const best = succeeded.indexOf(true)
     if (best === -1) {
       if (!succeeded.includes(undefined)) resolve(undefined)
-    } else if (isOver || !succeeded.slice(0, best).includes(undefined)) resolve(best)
+    } else if (isGraceOver || !succeeded.slice(0, best).includes(undefined)) resolve(best)
     else grace ??= setTimeout(() => decide(true), graceMs)
   }
   for (const [index, attempt] of attempts.entries()) {

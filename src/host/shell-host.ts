@@ -1,61 +1,67 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import type { Connected } from './connected.ts'
 import type { Host } from './host.ts'
 import { readingShell, type Escalation } from './shell/command.ts'
 import { dialThrough } from './shell/dial.ts'
-import { SudoHangs, unresolvedHost, type Attempt } from './shell/failures.ts'
+import { SudoHangs, unresolvedHost, type CommandAttempt } from './shell/failures.ts'
 import type { Limit } from './shell/limit.ts'
 import { takeLock } from './shell/lock.ts'
 import type { Process } from './shell/process.ts'
 import { runBlocks } from './shell/run.ts'
-import type { Reports, Shell } from './shell/shell.ts'
+import type { Reports, RootShell } from './shell/shell.ts'
 import { streamCommand } from './shell/stream.ts'
-import type { Beside } from './shell/sudo/beside.ts'
-import { PasswordWanted, withRules } from './shell/sudo/refusal.ts'
-import { mayAskSudo } from './shell/sudo/sudo.ts'
+import type { SudoBypass } from './shell/sudo/beside.ts'
+import { PasswordWanted, explainedBySudoRules } from './shell/sudo/refusal.ts'
+import { throwIfPasswordRefused } from './shell/sudo/sudo.ts'
 
-/** The functions that differ between transports. */
+/** The functions that differ between the two SSH clients: the ssh2 library and the installed OpenSSH. */
 export interface HostMeans {
-  /** Starts the shell that reads a script from stdin. */
-  launch(attempt: Attempt, limit: Limit, beside?: Beside): Promise<Process>
-  /** While the lock is held, more commands follow. */
+  /** Starts a root shell that reads a script from stdin. `beside` carries private data past sudo, which may log it. */
+  launch(attempt: CommandAttempt, limit: Limit, beside?: SudoBypass): Promise<Process>
+  /** Is called with true while the lock is held: more commands follow, so a shell can be started in advance. */
   expectMore?(more: boolean): void
   /** Starts a command as the SSH user. */
-  open(command: string, attempt: Attempt, signal: AbortSignal): Promise<Process>
+  open(command: string, attempt: CommandAttempt, signal: AbortSignal): Promise<Process>
   dial(address: string, port: number, signal: AbortSignal): Promise<Duplex>
 }
 
+/**
+ * Builds a `Host` that runs scripts in a root shell over a logged-in connection. `escalation` says how the SSH user
+ * becomes root, and `operations` are those of the SSH client in use.
+ */
 export function shellHost(
   name: string,
   { target, ended, end, hostKeys }: Connected,
   escalation: Escalation,
   reports: Reports,
-  means: HostMeans,
+  operations: HostMeans,
 ): Host {
-  const shell: Shell = {
+  const shell: RootShell = {
     host: name,
-    target: `${target.user}@${placeText({ address: target.host, port: target.port })}`,
+    target: `${target.user}@${socketAddressText({ address: target.host, port: target.port })}`,
     cost: { commands: 0, bytesSent: 0, bytesReceived: 0 },
     usesSudo: escalation.kind !== 'none',
     async launch(attempt, limit, beside) {
-      if (escalation.kind === 'sudo-password') mayAskSudo(escalation, attempt)
-      return means.launch(attempt, limit, beside)
+      if (escalation.kind === 'sudo-password') throwIfPasswordRefused(escalation, attempt)
+      return operations.launch(attempt, limit, beside)
     },
     ...reports,
   }
-  const ask = (command: string): Promise<string> => outputOf(name, shell.target, means, command)
-  const explained = async <T>(result: Promise<T>): Promise<T> => {
+  const runAsUser = (command: string): Promise<string> => readUserCommandOutput(name, shell.target, operations, command)
+  /** If sudo asks for a password or hangs, runs a command without sudo to find the cause, and throws a better error. */
+  const withExplainedSudoError = async <T>(result: Promise<T>): Promise<T> => {
     try {
       return await result
     } catch (error) {
-      if (error instanceof PasswordWanted) throw withRules(error, target.user, await ask(listRules))
+      if (error instanceof PasswordWanted)
+        throw explainedBySudoRules(error, target.user, await runAsUser(listSudoRules))
       if (!(error instanceof SudoHangs)) throw error
-      const missing = (await ask(nameMissingInHosts)).trim()
-      if (missing === '') throw error
-      throw unresolvedHost({ host: name, target: shell.target, what: error.tried ?? '' }, missing, '')
+      const unresolvedName = (await runAsUser(nameMissingInHosts)).trim()
+      if (unresolvedName === '') throw error
+      throw unresolvedHost({ host: name, target: shell.target, what: error.tried ?? '' }, unresolvedName, '')
     }
   }
   return {
@@ -64,34 +70,36 @@ export function shellHost(
     hostKeys,
     cost: shell.cost,
     async run(blocks, options) {
+      // A `fence` proves that this run holds the host's lock. Its `keeper` has a hook for each script under that lock.
       if (options.fence?.keeper !== undefined) await options.fence.keeper.beforeChange()
-      return explained(runBlocks(shell, blocks, options))
+      return withExplainedSudoError(runBlocks(shell, blocks, options))
     },
-    stream: (words, options) => explained(streamCommand(shell, words, options)),
+    stream: (words, options) => withExplainedSudoError(streamCommand(shell, words, options)),
     async lock(fence, blocks, options) {
-      const expectNone = (): void => means.expectMore?.(false)
-      means.expectMore?.(true)
+      const expectNoMoreCommands = (): void => operations.expectMore?.(false)
+      operations.expectMore?.(true)
       try {
-        const taken = await explained(takeLock(shell, fence, blocks, options))
-        if (taken.kind !== 'locked') {
-          expectNone()
-          return taken
+        const lockResult = await withExplainedSudoError(takeLock(shell, fence, blocks, options))
+        if (lockResult.kind !== 'locked') {
+          expectNoMoreCommands()
+          return lockResult
         }
-        void taken.lost.then(expectNone)
+        void lockResult.lost.then(expectNoMoreCommands)
         const release = (): Promise<void> => {
-          expectNone()
-          return taken.release()
+          expectNoMoreCommands()
+          return lockResult.release()
         }
-        return { ...taken, release }
+        return { ...lockResult, release }
       } catch (error) {
-        expectNone()
+        expectNoMoreCommands()
         throw error
       }
     },
-    dial: means.dial,
+    dial: operations.dial,
+    // For an sshd that forbids forwarding: a shell of the SSH user relays the connection.
     async dialByShell(address, port, signal) {
       const attempt = { host: name, target: shell.target, what: `connect to ${address}, port ${port}` }
-      const process = await means.open(`exec ${readingShell(undefined)}`, attempt, signal)
+      const process = await operations.open(`exec ${readingShell(undefined)}`, attempt, signal)
       return dialThrough(process, { host: name, address, port }, signal)
     },
     close: end,
@@ -99,15 +107,20 @@ export function shellHost(
   }
 }
 
-const listRules = '/usr/bin/env LC_ALL=C sudo -n -l'
+const listSudoRules = '/usr/bin/env LC_ALL=C sudo -n -l'
 /** Prints the host's own name if /etc/hosts lacks it. */
 const nameMissingInHosts = `/bin/sh -c 'n=$(uname -n); getent -s files hosts "$n" >/dev/null || echo "$n"'`
 
-/** Runs a command as the SSH user to explain an error. Returns nothing if that fails. */
-async function outputOf(host: string, target: string, means: HostMeans, command: string): Promise<string> {
+/** Runs a command as the SSH user to explain an error. Returns an empty text if that fails. */
+async function readUserCommandOutput(
+  host: string,
+  target: string,
+  operations: HostMeans,
+  command: string,
+): Promise<string> {
   const signal = AbortSignal.timeout(10_000)
   try {
-    const process = await means.open(command, { host, target, what: 'find the cause of an error' }, signal)
+    const process = await operations.open(command, { host, target, what: 'find the cause of an error' }, signal)
     signal.addEventListener('abort', () => process.kill())
     process.stdin.end()
     process.stderr.resume()

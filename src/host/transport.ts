@@ -13,6 +13,6 @@ export interface Transport<C extends Connected, Way> {
   /** Reaches the target through a jump host. */
   through(hop: C, target: SshTarget): Way
   /** `others` are further addresses of the same host. */
-  logIn(name: string, target: SshTarget, way: Way, options: Attempting, others: readonly SshTarget[]): Promise<C>
+  logIn(name: string, target: SshTarget, path: Way, options: Attempting, others: readonly SshTarget[]): Promise<C>
   host(name: string, connection: C, escalation: Escalation, reports: Reports): Host
 }

@@ -8,7 +8,7 @@ import { sanProblem } from './network/address.ts'
 import type { Partly } from './partly.ts'
 
 type Values = Readonly<Record<string, string>>
-type Parts = Partly<Inventory>
+type PartialInventory = Partly<Inventory>
 
 /** A setting that does not fit the certificates, although etcd accepts it. */
 interface Misfit {
@@ -21,30 +21,30 @@ interface Misfit {
  * Finds settings with which members would reject the certificates that etcd-deploy issues: their peers', or that of
  * etcdctl on the hosts. etcd starts with such settings, but the member never becomes healthy.
  */
-export function certificateFitProblems(inventory: Parts): InventoryProblem[] {
+export function certificateFitProblems(inventory: PartialInventory): InventoryProblem[] {
   const checked = checkVersion(inventory.version)
   if ('message' in checked || inventory.tls?.mode === 'off') return []
   const nodes = Object.entries(inventory.nodes ?? {}).map(([name, node]) => {
     const { values } = checkSettings({ ...inventory.settings, ...node?.settings }, checked.version)
     return { name, node, settings: values }
   })
-  const found = nodes.flatMap(({ name, node, settings }) => {
-    const misfits = [...allowedNames(settings, nodes), ...cipherSuites(settings, inventory)]
+  const keyedProblems = nodes.flatMap(({ name, node, settings }) => {
+    const misfits = [...allowedNameMisfits(settings, nodes), ...cipherSuiteMisfits(settings, inventory)]
     return misfits.map(({ key, reason, next }): [string, InventoryProblem] => {
-      const isOwn = Object.hasOwn(node?.settings ?? {}, key)
-      const path = isOwn ? ['nodes', name, 'settings', key] : ['settings', key]
+      const isNodeSetting = Object.hasOwn(node?.settings ?? {}, key)
+      const path = isNodeSetting ? ['nodes', name, 'settings', key] : ['settings', key]
       return [path.join('\n'), { path, reason, next }]
     })
   })
   // A common setting is reported once.
-  return [...new Map(found.toReversed()).values()].toReversed()
+  return [...new Map(keyedProblems.toReversed()).values()].toReversed()
 }
 
 /**
  * etcd-deploy puts an allowed name into the certificates, so there must be a name that all members admit and that a
  * certificate can contain.
  */
-function allowedNames(values: Values, all: readonly { settings: Values }[]): Misfit[] {
+function allowedNameMisfits(values: Values, all: readonly { settings: Values }[]): Misfit[] {
   return allowedNameFlags.flatMap((key) => {
     if (values[key] === undefined) return []
     const [name] = allowedByAll(all, key) ?? []
@@ -55,7 +55,7 @@ function allowedNames(values: Values, all: readonly { settings: Values }[]): Mis
   })
 }
 
-function cipherSuites(values: Values, { tls }: Parts): Misfit[] {
+function cipherSuiteMisfits(values: Values, { tls }: PartialInventory): Misfit[] {
   const key = 'cipher-suites'
   const suites = items(values[key])
   if (suites.length === 0 || values['tls-min-version'] === 'TLS1.3') return []

@@ -41,45 +41,58 @@ import { signerOf } from './rules/signer.ts'
 import { secretSource } from './secret-source.ts'
 import { sshTarget, type Surroundings } from './ssh.ts'
 
-/** Fills in defaults and converts units. The inventory must have passed all checks. */
-export function cluster(inventory: Inventory, warnings: string[], at: Surroundings): Cluster {
-  const checked = checkVersion(inventory.version)
-  const version = 'version' in checked ? checked.version : inventory.version
+/**
+ * Turns the inventory, as the user has written it, into the `Cluster` that all commands use: fills in defaults and
+ * converts units. The inventory must have passed all checks, so fallbacks such as `?? NaN` only satisfy the types.
+ */
+export function toCluster(inventory: Inventory, warnings: string[], environment: Surroundings): Cluster {
+  const versionCheck = checkVersion(inventory.version)
+  const version = 'version' in versionCheck ? versionCheck.version : inventory.version
   const { concurrency = 10, timeouts, ...ssh } = inventory.ssh ?? {}
-  const all = { ...inventory, version, ssh }
-  const nodes = Object.entries(inventory.nodes).map(([name, node]) => memberNode(name, node, all, timeouts ?? {}, at))
-  const deliveries = deliveriesOf(inventory, nodes, at)
+  const normalized = { ...inventory, version, ssh }
+  const nodes = Object.entries(inventory.nodes).map(([name, node]) =>
+    memberNode(name, node, normalized, timeouts ?? {}, environment),
+  )
+  const deliveries = deliveriesOf(inventory, nodes, environment)
   const passphrase = secretSource(
     inventory.state?.passphrase,
     `passphrase of the shared state of ${inventory.cluster}`,
-    at,
+    environment,
   )
   const service = plainOf('service', inventory.service ?? {})
   return {
+    // `plainOf` copies the keys of a section that need no conversion, and adds their defaults.
     ...plainOf('inventory', inventory),
     name: inventory.cluster,
     version,
     nodes,
-    binaries: binariesOf(inventory.binaries ?? 'official', at),
+    binaries: binariesOf(inventory.binaries ?? 'official', environment),
     tls: tlsOf(inventory.tls ?? {}),
     paths: pathsOf(inventory),
     service,
-    pki: pkiOf(inventory, at),
-    ...backupKeysOf(inventory, service.name, at),
-    ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, at) }),
+    pki: pkiOf(inventory, environment),
+    ...backupKeysOf(inventory, service.name, environment),
+    ...(inventory.auth && { auth: authOf(inventory.auth, inventory.cluster, environment) }),
     ...(passphrase && { state: stateOf(passphrase, inventory) }),
     ...(deliveries.length > 0 && { deliveries }),
     concurrency,
     timeouts: timeoutsOf(timeouts ?? {}),
-    file: at.file,
+    file: environment.file,
     warnings,
   }
 }
 
-function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: TimeoutOptions, at: Surroundings): Node {
+function memberNode(
+  name: string,
+  node: NodeOptions,
+  inventory: Inventory,
+  timeouts: TimeoutOptions,
+  environment: Surroundings,
+): Node {
   const peer = endpoint(node, 'peer')
   const client = endpoint(node, 'client')
-  const { timeouts: own, ...ssh } = node.ssh ?? {}
+  const { timeouts: nodeTimeouts, ...ssh } = node.ssh ?? {}
+  // The endpoints that listen on loopback only because their address is `localhost`.
   const localByDefault = (['peer', 'client'] as const).filter(
     (kind) => ({ peer, client })[kind].address === 'localhost' && node[kind]?.listen === undefined,
   )
@@ -89,16 +102,19 @@ function memberNode(name: string, node: NodeOptions, all: Inventory, timeouts: T
     peer,
     client: { ...client, advertise: [node.client?.advertise ?? client.address].flat().map(canonicalAddress) },
     sans: (node.sans ?? []).map(canonicalAddress),
-    ssh: sshTarget(name, node.address ?? client.address, all.ssh ?? {}, ssh, at),
-    timeouts: timeoutsOf({ ...timeouts, ...own }),
-    settings: checkSettings({ ...all.settings, ...node.settings }, all.version).values,
+    ssh: sshTarget(name, node.address ?? client.address, inventory.ssh ?? {}, ssh, environment),
+    timeouts: timeoutsOf({ ...timeouts, ...nodeTimeouts }),
+    settings: checkSettings({ ...inventory.settings, ...node.settings }, inventory.version).values,
     ...nodePaths(node),
     ...(localByDefault.length > 0 && { localByDefault }),
     ...(node.paths?.found !== undefined && { foundData: canonicalPath(node.paths.found) }),
   }
 }
 
-/** The key is absent if the node has the paths of the cluster, as records in `pki/` contain the node. */
+/**
+ * The node's own directories. If it has none, the result has no `paths` key, not even an empty one, because nodes are
+ * also stored as JSON in `pki/`, the controller's directory of keys and records.
+ */
 function nodePaths({ paths: { data, wal } = {} }: NodeOptions): Pick<Node, 'paths'> {
   if (data === undefined && wal === undefined) return {}
   return {
@@ -109,23 +125,25 @@ function nodePaths({ paths: { data, wal } = {} }: NodeOptions): Pick<Node, 'path
   }
 }
 
-function binariesOf(binaries: Binaries, at: Surroundings): Cluster['binaries'] {
-  if (isSource(binaries)) return sourceOf(binaries, at)
+function binariesOf(binaries: Binaries, environment: Surroundings): Cluster['binaries'] {
+  if (isSource(binaries)) return sourceOf(binaries, environment)
   const sources = Object.entries(binaries) as [string, BinariesSource][]
-  return Object.fromEntries(sources.map(([architecture, source]) => [architecture, sourceOf(source, at)]))
+  return Object.fromEntries(sources.map(([architecture, source]) => [architecture, sourceOf(source, environment)]))
 }
 
+/** Whether `binaries` is one source for all hosts, and not a record with a source for each architecture. */
 function isSource(binaries: Binaries): binaries is BinariesSource {
   return typeof binaries === 'string' || ['mirror', 'file', 'folder', 'installed'].some((key) => key in binaries)
 }
 
-function sourceOf(source: BinariesSource, at: Surroundings): BinarySource {
+function sourceOf(source: BinariesSource, environment: Surroundings): BinarySource {
   if (typeof source === 'string') return { kind: source }
-  if ('folder' in source) return { kind: 'folder', path: localPath(source.folder, at.home, at.folder) }
+  if ('folder' in source)
+    return { kind: 'folder', path: localPath(source.folder, environment.home, environment.folder) }
   if ('installed' in source) return { kind: 'installed', path: canonicalPath(source.installed) }
   const pinned = source.sha256 === undefined ? {} : { sha256: source.sha256.toLowerCase() }
   if ('mirror' in source) return { kind: 'mirror', url: source.mirror, ...pinned }
-  return { kind: 'file', path: localPath(source.file, at.home, at.folder), ...pinned }
+  return { kind: 'file', path: localPath(source.file, environment.home, environment.folder), ...pinned }
 }
 
 function tlsOf(tls: NonNullable<Inventory['tls']>): Tls {
@@ -143,50 +161,58 @@ function tlsOf(tls: NonNullable<Inventory['tls']>): Tls {
   }
 }
 
-function deliveriesOf({ tls, ssh = {} }: Inventory, nodes: readonly Node[], at: Surroundings): Delivery[] {
-  const machineOf = ({ timeouts, ...own }: MachineOptions): Machine => {
-    const name = machineName(own)
+/** Lists where client certificates are installed: one entry for each machine in `tls.clients.NAME.deliver.to`. */
+function deliveriesOf({ tls, ssh = {} }: Inventory, nodes: readonly Node[], environment: Surroundings): Delivery[] {
+  const machineOf = ({ timeouts, ...machineSsh }: MachineOptions): Machine => {
+    const name = machineName(machineSsh)
     const node = nodes.find((each) => each.name === name)
     if (node !== undefined) return { name, ssh: node.ssh, timeouts: node.timeouts }
     return {
       name,
-      ssh: sshTarget(name, own.host, ssh, own, at),
+      ssh: sshTarget(name, machineSsh.host, ssh, machineSsh, environment),
       timeouts: timeoutsOf({ ...ssh.timeouts, ...timeouts }),
     }
   }
   return Object.entries(tls?.clients ?? {}).flatMap(([client, { deliver }]) => {
     if (deliver === undefined) return []
     const { to, directory, owner = 'root', reloadWith } = deliver
-    const place = {
+    const destination = {
       client,
       directory: canonicalPath(directory),
       owner: String(owner),
       ...(reloadWith && { reloadWith }),
     }
-    return to.map((entry) => ({ ...place, machine: machineOf(typeof entry === 'string' ? parseJump(entry) : entry) }))
+    return to.map((entry) => ({
+      ...destination,
+      machine: machineOf(typeof entry === 'string' ? parseJump(entry) : entry),
+    }))
   })
 }
 
-/** `declared` is not enumerable: edits compare what two clusters mean, and not how their files are written. */
+/**
+ * With `state`, the hosts keep an encrypted copy of `pki/` and of the inventory. `declared` is the inventory as
+ * written, for that copy. It is not enumerable, so that two clusters compare equal if they mean the same, however their
+ * files are written.
+ */
 function stateOf(passphrase: SecretSource, declared: Inventory): NonNullable<Cluster['state']> {
   return Object.defineProperty({ passphrase, declared }, 'declared', { enumerable: false })
 }
 
-function pkiOf({ cluster: name, tls }: Inventory, at: Surroundings): Cluster['pki'] {
-  const passphrase = secretSource(tls?.pki?.passphrase, `passphrase of the CA key of ${name}`, at)
+function pkiOf({ cluster: name, tls }: Inventory, environment: Surroundings): Cluster['pki'] {
+  const passphrase = secretSource(tls?.pki?.passphrase, `passphrase of the CA key of ${name}`, environment)
   return {
-    dir: localPath(tls?.pki?.dir ?? 'pki', at.home, at.folder),
+    dir: localPath(tls?.pki?.dir ?? 'pki', environment.home, environment.folder),
     ...(passphrase && { passphrase }),
-    ...(tls?.signer && { signer: signerOf(tls.signer, at) }),
+    ...(tls?.signer && { signer: signerOf(tls.signer, environment) }),
   }
 }
 
 function pathsOf({ paths, binaries }: Inventory): Paths {
-  const installed = installedFolders(binaries)[0]?.folder
+  const installedFolder = installedFolders(binaries)[0]?.folder
   const { bin, config, data, wal, wrapper } = pathOptions(paths)
   const defaults = defaultPaths(paths)
   return {
-    bin: canonicalPath(bin ?? installed ?? defaults.bin),
+    bin: canonicalPath(bin ?? installedFolder ?? defaults.bin),
     config: canonicalPath(config ?? defaults.config),
     data: canonicalPath(data ?? defaults.data),
     ...(wal === undefined ? {} : { wal: canonicalPath(wal) }),
@@ -194,19 +220,26 @@ function pathsOf({ paths, binaries }: Inventory): Paths {
   }
 }
 
-/** The default must not make an inventory invalid, so a cluster whose paths leave no place for it gets no backups. */
-function backupKeysOf(inventory: Inventory, service: string, at: Surroundings): Pick<Cluster, 'backup' | 'noBackup'> {
+/**
+ * Backups are on by default. If the default backup directory is inside one of the cluster's `paths`, the cluster gets
+ * no backups, because a default must not make an inventory invalid.
+ */
+function backupKeysOf(
+  inventory: Inventory,
+  service: string,
+  environment: Surroundings,
+): Pick<Cluster, 'backup' | 'noBackup'> {
   if (inventory.backup === false) return { noBackup: 'off' }
-  if (inventory.backup !== undefined) return { backup: backupOf(inventory.backup, service, at) }
-  const backup = backupOf({}, service, at)
+  if (inventory.backup !== undefined) return { backup: backupOf(inventory.backup, service, environment) }
+  const backup = backupOf({}, service, environment)
   const [collision] = directoryCollisions(inventory, backup.directory)
   return collision === undefined ? { backup: { ...backup, isDefault: true } } : { noBackup: { collision } }
 }
 
-function backupOf(backup: BackupOptions, service: string, at: Surroundings): Backup {
+function backupOf(backup: BackupOptions, service: string, environment: Surroundings): Backup {
   const { every = '6h', test = '7d', journal, directory, metricsDirectory, copyWith, secrets } = backup
   const sources = Object.entries(secrets ?? {}).flatMap(([name, option]): [string, SecretSource][] => {
-    const source = secretSource(option, name, at)
+    const source = secretSource(option, name, environment)
     return source === undefined ? [] : [[name, source]]
   })
   return {
@@ -221,10 +254,10 @@ function backupOf(backup: BackupOptions, service: string, at: Surroundings): Bac
   }
 }
 
-function authOf(auth: AuthOptions, clusterName: string, at: Surroundings): Auth {
+function authOf(auth: AuthOptions, clusterName: string, environment: Surroundings): Auth {
   const { root, roles = {}, users = {}, tokenTtl } = auth
   const label = (user: string): string => `password of etcd's user ${user} in ${clusterName}`
-  const rootPassword = secretSource(root?.password, label('root'), at)
+  const rootPassword = secretSource(root?.password, label('root'), environment)
   return {
     ...plainOf('auth', auth),
     ...(rootPassword && { root: { password: rootPassword } }),
@@ -234,7 +267,7 @@ function authOf(auth: AuthOptions, clusterName: string, at: Surroundings): Auth 
     ),
     users: Object.fromEntries(
       Object.entries(users).map(([name, user]): [string, AuthUser] => {
-        const password = user.password === 'keep' ? 'keep' : secretSource(user.password, label(name), at)
+        const password = user.password === 'keep' ? 'keep' : secretSource(user.password, label(name), environment)
         return [name, { roles: [...new Set(user.roles)], ...(password && { password }) }]
       }),
     ),

@@ -23,6 +23,11 @@ export interface Inventory {
   binaries?: Binaries
   /** etcd's flags, without the dashes: https://etcd.io/docs/latest/op-guide/configuration/ */
   settings?: Settings
+  /**
+   * A port that serves only metrics and health, without TLS, on the addresses of each member's client port. Default:
+   * none. `etcd-deploy monitoring` adds it.
+   */
+  metricsPort?: number
   /** Certificates. Default: mutual TLS with ECDSA P-256 keys. */
   tls?: TlsOptions
   /**

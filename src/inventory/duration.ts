@@ -16,10 +16,10 @@ export function timeoutProblem(value: number | string): string | undefined {
 }
 
 /** Checks a duration in whole seconds. The limits are durations too. */
-export function intervalProblem(text: string, least: string, most: string): string | undefined {
-  const [ms, leastMs = 0, mostMs = 0] = [text, least, most].map(durationMs)
+export function intervalProblem(text: string, min: string, max: string): string | undefined {
+  const [ms, minMs = 0, maxMs = 0] = [text, min, max].map(durationMs)
   if (ms === undefined)
     return `${quoted(text)} is not a duration: write numbers with units, as in '30m', '1h30m' or '7d'`
-  if (ms < leastMs || ms > mostMs) return `${quoted(text)} is not between ${least} and ${most}`
+  if (ms < minMs || ms > maxMs) return `${quoted(text)} is not between ${min} and ${max}`
   return ms % 1000 === 0 ? undefined : `${quoted(text)} is not a whole number of seconds`
 }

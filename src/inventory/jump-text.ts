@@ -11,9 +11,9 @@ export interface JumpText {
 export function parseJump(text: string): JumpText {
   const at = text.lastIndexOf('@')
   const user = at === -1 ? undefined : text.slice(0, at)
-  const place = text.slice(at + 1)
-  const [, bracketed, plain, port] = /^(?:\[([^\]]*)\]|([^:]*))(?::(\d{1,5}))?$/.exec(place) ?? []
-  const host = bracketed ?? plain ?? place
+  const hostAndPort = text.slice(at + 1)
+  const [, bracketed, plain, port] = /^(?:\[([^\]]*)\]|([^:]*))(?::(\d{1,5}))?$/.exec(hostAndPort) ?? []
+  const host = bracketed ?? plain ?? hostAndPort
   return { host, ...(user === undefined ? {} : { user }), ...(port === undefined ? {} : { port: Number(port) }) }
 }
 

@@ -1,7 +1,7 @@
 import { DeployError, exitCode, type ErrorFacts } from '#base/errors.ts'
 import type { Path } from './schema-keys.ts'
 
-export interface InventoryPlace {
+export interface InventoryLocation {
   /** Absolute path of the inventory. */
   file: string
   path: Path
@@ -11,9 +11,9 @@ export interface InventoryPlace {
 
 /** The hosts contradict a value in the inventory. When this error is printed, the correction gets the line number. */
 export class InventoryMistake extends DeployError {
-  readonly place: InventoryPlace
+  readonly place: InventoryLocation
 
-  constructor({ place, ...facts }: ErrorFacts & { place: InventoryPlace }) {
+  constructor({ place, ...facts }: ErrorFacts & { place: InventoryLocation }) {
     super({ ...facts, exitCode: exitCode.refused })
     this.place = place
   }

@@ -1,9 +1,12 @@
 import type { Secret } from '#base/secret.ts'
-import type { FoundMember } from '#etcd/found-member.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
 import type { ClientCertificateOptions, RoleOptions, SubjectOptions } from './define.ts'
 import type { Plain } from './plain-keys.ts'
 
-/** The inventory after all checks, with defaults and converted units. All code except the loader uses this form. */
+/**
+ * The inventory after all checks, with defaults and converted units. All code except the loader uses this form.
+ * `Plain<…>` adds the keys of a section that need no conversion; define.ts describes them.
+ */
 export interface Cluster extends Plain<'inventory'> {
   name: string
   /** etcd version, exact: `3.6.18`. */
@@ -14,12 +17,19 @@ export interface Cluster extends Plain<'inventory'> {
   tls: Tls
   paths: CommonPaths
   service: Service
+  /** The controller's directory of CAs, certificates and keys, called `pki/` elsewhere. */
   pki: { dir: string; passphrase?: SecretSource; signer?: Signer }
   backup?: Backup
-  /** Why `backup` is absent. `off`: the inventory says `false`. Otherwise the default directory is in one of `paths`. */
+  /**
+   * Why `backup` is absent. `off`: the inventory says `false`. `collision`: the default directory for backups would be
+   * in one of `paths`.
+   */
   noBackup?: 'off' | { collision: string }
   auth?: Auth
-  /** Present if the hosts keep the state too. `declared`: the inventory as its file exports it. */
+  /**
+   * Present if the hosts keep an encrypted copy of `pki/` and the inventory, so that another controller can take over.
+   * `declared` is the inventory as its file exports it.
+   */
   state?: { passphrase: SecretSource; declared: object }
   /** Absent if no client has `deliver`. */
   deliveries?: Delivery[]
@@ -28,7 +38,7 @@ export interface Cluster extends Plain<'inventory'> {
   /** Absolute path of the inventory. Operation records are stored beside it. */
   file: string
   warnings: string[]
-  /** Set only while `maintain` runs. */
+  /** Set only while the command `maintain` runs, which renews certificates unattended. */
   isMaintained?: true
 }
 
@@ -37,7 +47,9 @@ export interface Auth extends Plain<'auth'> {
   root?: { password: SecretSource }
   roles: Readonly<Record<string, Required<RoleOptions>>>
   users: Readonly<Record<string, AuthUser>>
-  /** Absent for the default, as in the applied inventories of earlier releases. */
+  /**
+   * How long a login to etcd stays valid. Absent for the default, as in the inventories that earlier releases stored.
+   */
   tokenTtl?: string
 }
 
@@ -54,7 +66,7 @@ export interface Backup extends Plain<'backup'> {
   everyS: number
   /** The time between two tests of a restore. A stored record of the inventory may lack it. */
   testS?: number
-  /** The time between two runs that save the journal. */
+  /** The time between two runs that save the journal, the log of the writes between backups. */
   journalS?: number
   /** On the hosts. */
   directory: string
@@ -66,13 +78,14 @@ export interface Backup extends Plain<'backup'> {
   secrets: Readonly<Record<string, SecretSource>>
 }
 
-/** The place of one client certificate on one machine. */
+/** Where one client certificate is installed on one machine. */
 export interface Delivery {
   client: string
   machine: Machine
   directory: string
   /** The name or ID of a user. */
   owner: string
+  /** The words of a command that runs on the machine after the files have changed. */
   reloadWith?: readonly string[]
 }
 
@@ -96,7 +109,9 @@ export interface Node extends Plain<'node'> {
   settings: Readonly<Record<string, string>>
   /** Directories that replace those of the cluster, if the inventory sets them for this node. */
   paths?: Partial<Pick<Paths, 'data' | 'wal'>>
-  /** The data directory of an etcd that is not converted yet, if etcd-deploy's unit could not use that directory. */
+  /**
+   * The data directory of an etcd that another tool still runs, if etcd-deploy's own unit could not use that directory.
+   */
   foundData?: string
   /** The endpoints at `localhost` for which the inventory sets no `listen`. Absent if there are none. */
   localByDefault?: ('peer' | 'client')[]
@@ -106,12 +121,14 @@ export interface Node extends Plain<'node'> {
    */
   dialed?: string
   /**
-   * During an address change, the previous endpoints, and whether the member's certificates still contain them. With
-   * `served`, the member still listens for clients there.
+   * The previous endpoints during an address change. `named`: the member's certificates still contain them. `served`:
+   * the member still listens for clients there.
    */
   formerly?: Endpoints & { named: boolean; served?: true }
-  /** Set only by commands that have found its member running as another tool has set it up. */
-  found?: FoundMember
+  /**
+   * Set only by commands that have observed this node's member running as set up by another tool, not by etcd-deploy.
+   */
+  found?: UnmanagedMember
 }
 
 /** The addresses and ports of a member. */
@@ -141,6 +158,10 @@ export interface ClientEndpoint {
   advertise: string[]
 }
 
+/**
+ * Where etcd comes from: GitHub's releases, a build from source, a web server, a tarball or a directory on the
+ * controller, or a directory on the hosts in which the user has `installed` it.
+ */
 export type BinarySource =
   | { kind: 'official'; sha256?: string }
   | { kind: 'source' }
@@ -165,17 +186,22 @@ export interface Tls extends Plain<'tls'> {
   clients: Record<string, Omit<ClientCertificateOptions, 'deliver'>>
 }
 
-/** `tls.signer`: a CA that keeps its key. */
+/** `tls.signer`: an external CA, which signs our certificate requests and does not share its key. */
 export interface Signer {
   /** The path of its certificate. */
   ca: string
-  /** Absent if a person signs. */
+  /** The program that signs a request, with its arguments. Absent if a person signs. */
   signWith?: string[]
   /** The error to throw instead of signing, if only another controller's inventory names the signing program. */
   unusable?: { code: string; message: string; next: string[] }
+  /** The kinds of certificates that it signs. */
   for: ('server' | 'peer' | 'client')[]
-  /** The inventory sets `for`, so the user has considered whom members admit. */
+  /**
+   * Whether the inventory sets `for` explicitly, which shows that the user has considered which certificates members
+   * accept.
+   */
   isForChosen: boolean
+  /** With `needed`, requests leave out the names that etcd does not need, such as localhost. */
   names: 'all' | 'needed'
   timeoutMs: number
   /** The directory of the inventory, in which `signWith` runs. */
@@ -204,7 +230,10 @@ export interface CommonPaths extends Paths {
   wal?: string
 }
 
-/** The cluster with one node's paths. Only `clusterOn` creates it, and code that uses the data directory needs it. */
+/**
+ * The cluster as one host sees it: `paths` includes that node's own directories. Only `clusterOn` creates it. Code that
+ * uses the data directory must take this type.
+ */
 export interface HostCluster extends Cluster {
   paths: Paths
   commonPaths: CommonPaths
@@ -247,13 +276,14 @@ export interface SshTarget {
   sudo: false | { password?: SecretSource }
   /** Options that the inventory does not set here, which OpenSSH's configuration (`config`) overrides. */
   defaulted: SshKey[]
-  /** Only for a jump host: those of `defaulted` whose value is not a default, but that of the host behind it. */
+  /** Only for a jump host: the keys in `defaulted` whose values are inherited from the host behind the jump host. */
   inherited?: readonly SshKey[]
 }
 
+/** The name of an SSH option (not a cryptographic key). */
 export type SshKey = 'host' | 'port' | 'user' | 'key' | 'agent' | 'jump' | 'config' | 'knownHosts'
 
-/** A secret is never a literal in an inventory. */
+/** Where a secret is read from. A secret is never a literal in an inventory. */
 export type SecretSource =
   | { from: 'prompt'; label: string }
   | { from: 'env'; name: string }

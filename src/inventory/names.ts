@@ -26,7 +26,7 @@ export function loginProblem(name: string): string | undefined {
   return /^[^\s\p{Cc}:@/-][^\s\p{Cc}:/]*$/u.test(name) ? undefined : `${quoted(name)} is not a valid user name`
 }
 
-const owned: [RegExp, string][] = [
+const reservedDirectives: [RegExp, string][] = [
   [/^(User|Group)$/, 'set service.user and service.group'],
   [/^(Type|NotifyAccess|BusName|PIDFile)$/, 'etcd notifies systemd when it is ready (sd_notify)'],
   [
@@ -48,7 +48,7 @@ export function dropInProblem(line: string): string | undefined {
   if (key === 'Environment' && /(^|[\s"'])GOMAXPROCS=/.test(value)) return 'set service.gomaxprocs instead'
   if (key === 'Environment' && /(^|[\s"'])(ETCD_|DEPLOYED_)/.test(value))
     return "set etcd's flags in settings: etcd does not start if a flag is set twice"
-  const reason = owned.find(([pattern]) => pattern.test(key))?.[1]
+  const reason = reservedDirectives.find(([pattern]) => pattern.test(key))?.[1]
   return reason === undefined ? undefined : `${key} cannot be set here: ${reason}`
 }
 

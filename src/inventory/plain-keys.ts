@@ -1,9 +1,11 @@
+import { isRecord } from '#base/is-record.ts'
 import type { AuthOptions, BackupOptions, Inventory, NodeOptions, ServiceOptions, TlsOptions } from './define.ts'
-import { defaults, isRecord } from './schema.ts'
+import { defaults } from './schema.ts'
 
 /**
- * The parts of an inventory that can have plain keys. A plain key reaches `Cluster` and the output of `inventory` as
- * the user wrote it, or with its default. So only define.ts and schema.ts name it.
+ * The parts of an inventory that can have plain keys. A key is plain if it needs no conversion: its value reaches
+ * `Cluster`, and the output of the command `inventory`, as the user wrote it or with its default. To add such a key,
+ * only its type (define.ts) and its check (schema.ts) are needed.
  */
 export interface Sections {
   inventory: Inventory
@@ -55,6 +57,7 @@ export function isPlain(section: keyof Sections, key: string): boolean {
   return !converted[section].some((each) => each === key)
 }
 
+/** Returns the plain keys of a section that the user has written, with the defaults of those that are missing. */
 export function plainOf<S extends keyof Sections>(section: S, written: Sections[S]): Plain<S> {
   const plain = Object.fromEntries(Object.entries(written).filter(([key]) => isPlain(section, key)))
   return filled(plain, structuredClone(defaults[section])) as Plain<S>

@@ -1,5 +1,5 @@
 import type { Inventory } from './define.ts'
-import { describe, lookUp, pathText, type InventoryProblem } from './mistakes/describe.ts'
+import { describe, valueAtPath, pathText, type InventoryProblem } from './mistakes/describe.ts'
 import type { Partly } from './partly.ts'
 import { schema } from './schema.ts'
 
@@ -9,7 +9,7 @@ export function withoutInvalid(raw: unknown, problems: readonly InventoryProblem
   const parsed = schema.safeParse(rest)
   if (parsed.success) return parsed.data
   // If a value can have several types, only the problems that all of them share were reported.
-  const more = describe(parsed.error.issues, rest).filter(({ path }) => lookUp(path, rest).present)
+  const more = describe(parsed.error.issues, rest).filter(({ path }) => valueAtPath(path, rest).present)
   if (more.some(({ path }) => path.length === 0)) return {}
   return more.length === 0 ? (rest as Partly<Inventory>) : withoutInvalid(rest, more)
 }

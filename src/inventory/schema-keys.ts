@@ -8,45 +8,45 @@ export type Path = readonly PropertyKey[]
 export function keysAt(path: Path): string[] {
   const schemas = path.reduce<z.core.$ZodType[]>(
     (above, key) => above.flatMap((one) => inside(one, key)),
-    kinds(schema),
+    branches(schema),
   )
   return [...new Set(schemas.flatMap((one) => Object.keys(shapeOf(one))))]
 }
 
-/** Returns all places in which a key is valid: `ssh.port`, `nodes.<name>.peer.port`. */
-export function placesOf(key: string): string[] {
-  return allPlaces().filter((place) => place.split('.').at(-1) === key)
+/** Returns all paths at which a key is valid: `ssh.port`, `nodes.<name>.peer.port`. */
+export function validPathsOf(key: string): string[] {
+  return allValidPaths().filter((keyPath) => keyPath.split('.').at(-1) === key)
 }
 
 /** Returns every valid key of an inventory. */
-export function allPlaces(): string[] {
-  return [...new Set(placesIn(schema, ''))]
+export function allValidPaths(): string[] {
+  return [...new Set(keyPathsIn(schema, ''))]
 }
 
-function placesIn(above: z.core.$ZodType, prefix: string): string[] {
-  return kinds(above).flatMap((one) => {
+function keyPathsIn(above: z.core.$ZodType, prefix: string): string[] {
+  return branches(above).flatMap((one) => {
     const { def } = one._zod as z.core.$ZodTypes['_zod']
-    if (def.type === 'record') return placesIn(def.valueType, `${prefix}<name>.`)
+    if (def.type === 'record') return keyPathsIn(def.valueType, `${prefix}<name>.`)
     return Object.entries(shapeOf(one)).flatMap(([name, inner]) => [
       `${prefix}${name}`,
-      ...placesIn(inner, `${prefix}${name}.`),
+      ...keyPathsIn(inner, `${prefix}${name}.`),
     ])
   })
 }
 
 function inside(above: z.core.$ZodType, key: PropertyKey): z.core.$ZodType[] {
   const { def } = above._zod as z.core.$ZodTypes['_zod']
-  if (def.type === 'record') return kinds(def.valueType)
-  if (def.type === 'array') return kinds(def.element)
+  if (def.type === 'record') return branches(def.valueType)
+  if (def.type === 'array') return branches(def.element)
   const inner = shapeOf(above)[String(key)]
-  return inner === undefined ? [] : kinds(inner)
+  return inner === undefined ? [] : branches(inner)
 }
 
 /** Unwraps `optional`, and returns every branch of a union. */
-function kinds(one: z.core.$ZodType): z.core.$ZodType[] {
+function branches(one: z.core.$ZodType): z.core.$ZodType[] {
   const { def } = one._zod as z.core.$ZodTypes['_zod']
-  if (def.type === 'optional') return kinds(def.innerType)
-  return def.type === 'union' ? def.options.flatMap(kinds) : [one]
+  if (def.type === 'optional') return branches(def.innerType)
+  return def.type === 'union' ? def.options.flatMap(branches) : [one]
 }
 
 function shapeOf(one: z.core.$ZodType): Record<string, z.core.$ZodType> {

@@ -1,5 +1,6 @@
 import { z } from 'zod'
 
+import { isRecord } from '#base/is-record.ts'
 import type { Settings } from '#etcd/settings/settings.ts'
 import { authNameProblem, keyProblem } from './auth-names.ts'
 import { intervalProblem, timeoutProblem } from './duration.ts'
@@ -8,39 +9,45 @@ import { defaultCaYears, longLeafDays } from './lifetimes.ts'
 import { accountProblem, dropInProblem, loginProblem, nameProblem, subjectProblem, unitNameProblem } from './names.ts'
 import { addressProblem, listenProblem, quoted, sanProblem, sshHostProblem } from './network/address.ts'
 import type { Partly } from './partly.ts'
-import { hostPathProblem, ownFolderProblem } from './paths/host-path.ts'
+import { hostPathProblem, managedFolderProblem } from './paths/host-path.ts'
 import { localPathProblem, mirrorProblem, privateKeyProblem } from './paths/local-path.ts'
 import { pathPresets } from './paths/path-presets.ts'
 import type { Sections } from './plain-keys.ts'
 import { signedKinds, signedKindsProblem, signWithProblem } from './rules/signer.ts'
 
-const text = (problem: (value: string) => string | undefined) => z.string().check(refused(problem))
-const whole = (least: number, most: number, unit: string) =>
+/**
+ * This file has the schema of the inventory, which `schema` at its end puts together. `text` is a string that `problem`
+ * checks. Each `…Problem` function returns the message for the user, or undefined if all is well.
+ */
+const text = (problem: (value: string) => string | undefined) => z.string().check(asCheck(problem))
+const integer = (min: number, max: number, unit: string) =>
   z
     .number()
     .check(
-      refused((value) =>
-        Number.isInteger(value) && value >= least && value <= most
+      asCheck((value) =>
+        Number.isInteger(value) && value >= min && value <= max
           ? undefined
-          : `${value} is not ${unit}: use a whole number from ${least} to ${most}`,
+          : `${value} is not ${unit}: use a whole number from ${min} to ${max}`,
       ),
     )
 
 const host = text(sshHostProblem)
-const port = whole(1, 65535, 'a port')
+const port = integer(1, 65535, 'a port')
 const localPath = text(localPathProblem)
 const hostPath = text(hostPathProblem)
-/** Only compared with the paths of a running etcd, so it may contain any character. */
+/** The data directory of an etcd that another tool has set up. It is only compared, so it may contain any character. */
 const foundPath = text((path) => (path.startsWith('/') ? undefined : hostPathProblem(path)))
 const account = text(accountProblem)
 const sha256 = text((value) => (/^[0-9a-f]{64}$/i.test(value) ? undefined : 'is not a SHA-256: 64 hex digits'))
 const sans = z.array(text(sanProblem))
 const listen = z.union([
   text(listenProblem),
-  z.array(text(listenProblem)).check(refused((list) => (list.length === 0 ? 'is empty' : undefined))),
+  z.array(text(listenProblem)).check(asCheck((list) => (list.length === 0 ? 'is empty' : undefined))),
 ])
-const duration = z.union([z.number(), z.string()]).check(refused(timeoutProblem))
-/** Only checks that values can be printed. rules/settings.ts checks each flag for the version of etcd. */
+const duration = z.union([z.number(), z.string()]).check(asCheck(timeoutProblem))
+/**
+ * Flags of etcd. This only checks that their values are JSON; rules/settings.ts checks each for the version of etcd.
+ */
 const settings = z
   .custom<Settings>(isRecord, "write etcd's flags in braces, for example { 'quota-backend-bytes': '8GiB' }")
   .check(({ value, issues }) => {
@@ -122,7 +129,7 @@ const node = z.strictObject({
       advertise: z
         .union([
           text(addressProblem),
-          z.array(text(addressProblem)).check(refused((list) => (list.length === 0 ? 'is empty' : undefined))),
+          z.array(text(addressProblem)).check(asCheck((list) => (list.length === 0 ? 'is empty' : undefined))),
         ])
         .exactOptional(),
     })
@@ -152,7 +159,7 @@ const byArchitecture = z
     ppc64le: binariesSource.exactOptional(),
     s390x: binariesSource.exactOptional(),
   })
-  .check(refused((record) => (Object.keys(record).length === 0 ? 'is empty' : undefined)))
+  .check(asCheck((record) => (Object.keys(record).length === 0 ? 'is empty' : undefined)))
 const binaries = z.union(
   [...binariesSource.options, byArchitecture],
   "write one of 'official', 'source', { mirror }, { file }, { folder }, { installed }, or one for each architecture",
@@ -167,7 +174,7 @@ const subject = {
   province: text(subjectProblem(128)).exactOptional(),
   locality: text(subjectProblem(128)).exactOptional(),
 }
-const days = whole(1, 36_500, 'a number of days')
+const days = integer(1, 36_500, 'a number of days')
 
 const commandWords = z.array(text((word) => (/\p{Cc}/u.test(word) ? 'contains control characters' : undefined)))
 
@@ -178,14 +185,17 @@ const machine = z.union(
   ],
   "write the name of a node, 'user@host:port', or a record with host and other keys of ssh",
 )
+/** Where etcd-deploy copies a client's certificate, and the command that makes the client load it. */
 const deliver = z.strictObject({
   // May be empty, because `member remove` deletes its node from the list.
   to: z.array(machine),
   directory: hostPath,
-  owner: z.union([account, whole(0, 4_294_967_294, 'a user ID')], 'write the name or the ID of a user').exactOptional(),
+  owner: z
+    .union([account, integer(0, 4_294_967_294, 'a user ID')], 'write the name or the ID of a user')
+    .exactOptional(),
   reloadWith: commandWords
     .check(
-      refused(([program = '']) =>
+      asCheck(([program = '']) =>
         /^(\/.*|[^\s-]\S*)$/.test(program)
           ? undefined
           : "write the program and each argument as an entry of its own: ['systemctl', 'reload', 'patroni']",
@@ -194,10 +204,11 @@ const deliver = z.strictObject({
     .exactOptional(),
 })
 
+/** An external CA. `signWith` is the command that has it sign a request. */
 const signer = z.strictObject({
   ca: localPath,
-  signWith: commandWords.check(refused(signWithProblem)).exactOptional(),
-  for: z.array(z.enum(signedKinds)).check(refused(signedKindsProblem)).exactOptional(),
+  signWith: commandWords.check(asCheck(signWithProblem)).exactOptional(),
+  for: z.array(z.enum(signedKinds)).check(asCheck(signedKindsProblem)).exactOptional(),
   names: z.enum(['all', 'needed']).exactOptional(),
   timeout: duration.exactOptional(),
 })
@@ -212,7 +223,7 @@ const tls = z.strictObject({
   sans: sans.exactOptional(),
   certificates: z.enum(['each', 'shared']).exactOptional(),
   leafDays: days.exactOptional(),
-  caYears: whole(1, 100, 'a number of years').exactOptional(),
+  caYears: integer(1, 100, 'a number of years').exactOptional(),
   clients: z
     .record(
       text(nameProblem),
@@ -247,24 +258,28 @@ const service = z.strictObject({
   user: account.exactOptional(),
   group: account.exactOptional(),
   adminGroup: account.exactOptional(),
-  gomaxprocs: whole(1, 1024, 'a number of threads').exactOptional(),
+  gomaxprocs: integer(1, 1024, 'a number of threads').exactOptional(),
   dropIn: z.array(text(dropInProblem)).exactOptional(),
 })
 
-const interval = (least: string, most: string) => text((value) => intervalProblem(value, least, most))
-const kept = whole(0, 10_000, 'a number of backups').exactOptional()
+const interval = (min: string, max: string) => text((value) => intervalProblem(value, min, max))
+const backupCount = integer(0, 10_000, 'a number of backups').exactOptional()
 const backup = z.strictObject({
   every: interval('10m', '90d').exactOptional(),
   keep: z
-    .strictObject({ last: whole(1, 10_000, 'a number of backups').exactOptional(), daily: kept, weekly: kept })
+    .strictObject({
+      last: integer(1, 10_000, 'a number of backups').exactOptional(),
+      daily: backupCount,
+      weekly: backupCount,
+    })
     .exactOptional(),
   test: z.union([interval('10m', '90d'), z.literal(false)]).exactOptional(),
   journal: interval('1m', '1h').exactOptional(),
-  directory: text((path) => hostPathProblem(path) ?? ownFolderProblem(path, 'data')).exactOptional(),
+  directory: text((path) => hostPathProblem(path) ?? managedFolderProblem(path, 'data')).exactOptional(),
   metricsDirectory: text(hostPathProblem).exactOptional(),
   copyWith: commandWords
     .check(
-      refused((words) => {
+      asCheck((words) => {
         if (words.length === 0) return 'is empty: name the program and its arguments'
         return words.some((word) => word.includes('{file}'))
           ? undefined
@@ -284,7 +299,7 @@ const keys = z.array(
       z
         .strictObject({ from: someKey, to: someKey.exactOptional() })
         .check(
-          refused(({ from, to }) =>
+          asCheck(({ from, to }) =>
             to === undefined || Buffer.compare(Buffer.from(from), Buffer.from(to)) < 0
               ? undefined
               : 'contains no key: to must sort after from',
@@ -330,11 +345,12 @@ export const schema = z.strictObject({
   nodes: z
     .record(text(nameProblem), node)
     .check(
-      refused((nodes) => (Object.keys(nodes).length === 0 ? 'is empty: a cluster has at least one member' : undefined)),
+      asCheck((nodes) => (Object.keys(nodes).length === 0 ? 'is empty: a cluster has at least one member' : undefined)),
     ),
-  ssh: nodeSsh.extend({ concurrency: whole(1, 100, 'a number of hosts').exactOptional() }).exactOptional(),
+  ssh: nodeSsh.extend({ concurrency: integer(1, 100, 'a number of hosts').exactOptional() }).exactOptional(),
   binaries: binaries.exactOptional(),
   settings: settings.exactOptional(),
+  metricsPort: integer(1024, 65535, 'a port').exactOptional(),
   tls: tls.exactOptional(),
   paths: paths.exactOptional(),
   service: service.exactOptional(),
@@ -345,7 +361,10 @@ export const schema = z.strictObject({
   state: z.strictObject({ passphrase: secret }).exactOptional(),
 })
 
-/** The values of plain keys that an inventory leaves out. `schema` does not add them, as edits must not write them. */
+/**
+ * The defaults for keys that an inventory leaves out. They are not part of `schema`, so that a command that edits the
+ * inventory does not write them into the file.
+ */
 export const defaults = {
   inventory: {},
   node: {},
@@ -360,15 +379,11 @@ function serialProblem(serial: string): string | undefined {
   return `${quoted(serial)} is not a serial number: write it in hex, as openssl x509 -noout -serial prints it`
 }
 
-function refused<T>(problem: (value: T) => string | undefined): z.core.CheckFn<T> {
+function asCheck<T>(problem: (value: T) => string | undefined): z.core.CheckFn<T> {
   return (payload) => {
     const message = problem(payload.value)
     if (message !== undefined) payload.issues.push({ code: 'custom', message, input: payload.value })
   }
-}
-
-export function isRecord(value: unknown): value is Record<string, unknown> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function isData(value: unknown): boolean {

@@ -7,11 +7,11 @@ import type { Surroundings } from './ssh.ts'
 export function secretSource(
   option: SecretOption | undefined,
   label: string,
-  at: Pick<Surroundings, 'home' | 'folder'>,
+  environment: Pick<Surroundings, 'home' | 'folder'>,
 ): SecretSource | undefined {
   if (option === undefined) return undefined
   if (option === 'prompt') return { from: 'prompt', label }
   return 'env' in option
     ? { from: 'env', name: option.env }
-    : { from: 'file', path: localPath(option.file, at.home, at.folder) }
+    : { from: 'file', path: localPath(option.file, environment.home, environment.folder) }
 }

@@ -18,88 +18,104 @@ export interface Surroundings {
   exists(path: string): boolean
 }
 
-type Options = Omit<SshOptions, 'concurrency' | 'timeouts'>
+type LoginOptions = Omit<SshOptions, 'concurrency' | 'timeouts'>
 
 /** Resolves the SSH options of a node: its own ones, then those for all nodes, then OpenSSH's defaults. */
-export function sshTarget(node: string, address: string, all: Options, own: Options, at: Surroundings): SshTarget {
-  const options = { ...all, ...own }
-  const user = options.user ?? at.user
+export function sshTarget(
+  node: string,
+  address: string,
+  commonOptions: LoginOptions,
+  nodeOptions: LoginOptions,
+  environment: Surroundings,
+): SshTarget {
+  const options = { ...commonOptions, ...nodeOptions }
+  const user = options.user ?? environment.user
   // The CLI asks once for all secrets with the same label, so only a node's own secret has the node in its label.
   const label = (what: string, key: 'password' | 'passphrase' | 'sudo') =>
-    own[key] === undefined ? what : `${what} on ${node}`
-  const who = options.user === undefined ? 'SSH password' : `SSH password of ${user}`
+    nodeOptions[key] === undefined ? what : `${what} on ${node}`
+  const passwordLabel = options.user === undefined ? 'SSH password' : `SSH password of ${user}`
   const target = {
     host: options.host ?? address,
-    ...loginOf(options, at),
-    ...keyIfDefined('password', secretSource(options.password, label(who, 'password'), at)),
-    ...keyIfDefined('passphrase', secretSource(options.passphrase, label(passphraseLabel(options), 'passphrase'), at)),
-    sudo: sudoOf(options, label(`sudo password of ${user}`, 'sudo'), at),
+    ...loginOf(options, environment),
+    ...keyIfDefined('password', secretSource(options.password, label(passwordLabel, 'password'), environment)),
+    ...keyIfDefined(
+      'passphrase',
+      secretSource(options.passphrase, label(passphraseLabel(options), 'passphrase'), environment),
+    ),
+    sudo: sudoOf(options, label(`sudo password of ${user}`, 'sudo'), environment),
+    // The options that the inventory does not set. Only for these may the OpenSSH configuration supply a value later.
     defaulted: missingKeysOf(options),
   }
   const jumps = options.jump === undefined || options.jump === false ? [] : [options.jump].flat()
-  return { ...target, jump: jumps.map((jump) => jumpTarget(jump, options, at)) }
+  return { ...target, jump: jumps.map((jump) => jumpTarget(jump, options, environment)) }
 }
 
 /** A jump host inherits missing options from the host behind it, unless its own OpenSSH configuration sets them. */
-function jumpTarget(jump: Jump, behind: Options, at: Surroundings): SshTarget {
-  const own: JumpOptions = typeof jump === 'string' ? parseJump(jump) : jump
+function jumpTarget(jump: Jump, behind: LoginOptions, environment: Surroundings): SshTarget {
+  const jumpOptions: JumpOptions = typeof jump === 'string' ? parseJump(jump) : jump
   const { transport, user, key, passphrase, agent, config, knownHosts } = behind
   const inherited = {
-    ...present({ transport, user, key, agent, config, knownHosts }),
-    ...(own.key === undefined ? present({ passphrase }) : {}),
+    ...withoutUndefined({ transport, user, key, agent, config, knownHosts }),
+    ...(jumpOptions.key === undefined ? withoutUndefined({ passphrase }) : {}),
   }
-  const options: Options = { ...inherited, ...own }
-  const name = `${options.user === undefined ? '' : `${options.user}@`}${own.host}`
+  const options: LoginOptions = { ...inherited, ...jumpOptions }
+  const name = `${options.user === undefined ? '' : `${options.user}@`}${jumpOptions.host}`
   return {
-    host: own.host,
-    ...loginOf(options, at),
-    ...keyIfDefined('password', secretSource(own.password, `SSH password of ${name}`, at)),
-    ...keyIfDefined('passphrase', secretSource(options.passphrase, passphraseLabel(options), at)),
+    host: jumpOptions.host,
+    ...loginOf(options, environment),
+    ...keyIfDefined('password', secretSource(jumpOptions.password, `SSH password of ${name}`, environment)),
+    ...keyIfDefined('passphrase', secretSource(options.passphrase, passphraseLabel(options), environment)),
     jump: [],
     sudo: false,
-    // An inherited `config` does not count as a default, because an OpenSSH configuration cannot override its own path.
-    defaulted: missingKeysOf(own).filter((key) => key !== 'config' || inherited.config === undefined),
-    inherited: inheritable.filter((key) => own[key] === undefined && inherited[key] !== undefined),
+    // Inherited options count as `defaulted`, so that the OpenSSH configuration can override them. The exception is
+    // `config`, the path of that configuration itself.
+    defaulted: missingKeysOf(jumpOptions).filter((key) => key !== 'config' || inherited.config === undefined),
+    inherited: inheritable.filter((key) => jumpOptions[key] === undefined && inherited[key] !== undefined),
   }
 }
 
 const inheritable = ['user', 'key', 'agent', 'knownHosts'] as const
 
 function loginOf(
-  options: Options,
-  at: Surroundings,
+  options: LoginOptions,
+  environment: Surroundings,
 ): Pick<SshTarget, 'transport' | 'port' | 'user' | 'key' | 'agent' | 'config' | 'knownHosts'> {
-  const path = (text: string): string => localPath(text, at.home, at.folder)
-  const files = ['id_ed25519', 'id_ecdsa', 'id_rsa'].map((name) => `~/.ssh/${name}`)
-  const config = options.config ?? (at.exists(path('~/.ssh/config')) ? '~/.ssh/config' : false)
+  const path = (text: string): string => localPath(text, environment.home, environment.folder)
+  const defaultKeyFiles = ['id_ed25519', 'id_ecdsa', 'id_rsa'].map((name) => `~/.ssh/${name}`)
+  const config = options.config ?? (environment.exists(path('~/.ssh/config')) ? '~/.ssh/config' : false)
   return {
     transport: options.transport ?? 'ssh2',
     port: options.port ?? defaultPorts.ssh,
-    user: options.user ?? at.user,
-    key: options.key === undefined ? files.map(path).filter((file) => at.exists(file)) : [options.key].flat().map(path),
-    agent: agentOf(options.agent, at),
+    user: options.user ?? environment.user,
+    key:
+      options.key === undefined
+        ? defaultKeyFiles.map(path).filter((file) => environment.exists(file))
+        : [options.key].flat().map(path),
+    agent: agentOf(options.agent, environment),
     config: config === false ? false : path(config),
     knownHosts: [options.knownHosts ?? ['~/.ssh/known_hosts', '/etc/ssh/ssh_known_hosts']].flat().map(path),
   }
 }
 
-function agentOf(agent: Options['agent'], at: Surroundings): SshTarget['agent'] {
-  if (typeof agent === 'string') return localPath(agent, at.home, at.folder)
-  if (agent === undefined) return (at.env['SSH_AUTH_SOCK'] ?? '') === '' ? false : 'SSH_AUTH_SOCK'
+function agentOf(agent: LoginOptions['agent'], environment: Surroundings): SshTarget['agent'] {
+  if (typeof agent === 'string') return localPath(agent, environment.home, environment.folder)
+  if (agent === undefined) return (environment.env['SSH_AUTH_SOCK'] ?? '') === '' ? false : 'SSH_AUTH_SOCK'
+  // `agent: true` means the agent whose socket is in `SSH_AUTH_SOCK`.
   return agent && 'SSH_AUTH_SOCK'
 }
 
-function sudoOf({ sudo, user }: Options, label: string, at: Surroundings): SshTarget['sudo'] {
+function sudoOf({ sudo, user }: LoginOptions, label: string, environment: Surroundings): SshTarget['sudo'] {
   if (sudo === false) return false
+  // `{}` means sudo without a password. That is the default, unless the inventory logs in as root.
   if (sudo === undefined || sudo === true) return sudo === undefined && user === 'root' ? false : {}
-  return { ...keyIfDefined('password', secretSource(sudo.password, label, at)) }
+  return { ...keyIfDefined('password', secretSource(sudo.password, label, environment)) }
 }
 
-function passphraseLabel({ key }: Options): string {
+function passphraseLabel({ key }: LoginOptions): string {
   return key === undefined ? 'passphrase of the SSH key' : `passphrase of ${[key].flat().join(', ')}`
 }
 
-function missingKeysOf(options: Options): SshKey[] {
+function missingKeysOf(options: LoginOptions): SshKey[] {
   const keys: SshKey[] = ['host', 'port', 'user', 'key', 'agent', 'jump', 'config', 'knownHosts']
   return keys.filter((key) => options[key] === undefined)
 }
@@ -108,7 +124,7 @@ function keyIfDefined<Key extends string, Value>(key: Key, value: Value | undefi
   return (value === undefined ? {} : { [key]: value }) as { [K in Key]?: Value }
 }
 
-function present<T extends object>(record: T): { [Key in keyof T]?: Exclude<T[Key], undefined> } {
+function withoutUndefined<T extends object>(record: T): { [Key in keyof T]?: Exclude<T[Key], undefined> } {
   return Object.fromEntries(Object.entries(record).filter(([, value]) => value !== undefined)) as {
     [Key in keyof T]?: Exclude<T[Key], undefined>
   }

@@ -1,6 +1,8 @@
 import type { Machine, Timeouts } from './model.ts'
 
-/** A cluster, or other machines in the place of its nodes. */
+/**
+ * Hosts with their timeouts: the nodes of a cluster, or other machines such as those that receive client certificates.
+ */
 export interface Machines {
   nodes: readonly Machine[]
   timeouts: Timeouts

@@ -5,7 +5,7 @@ import { basename, dirname, extname, join } from 'node:path'
 import { DeployError } from '#base/errors.ts'
 import { readInventory } from './load.ts'
 import type { Cluster } from './model.ts'
-import { examineInventory, refusal } from './resolve.ts'
+import { examineInventory, inventoryRefusal } from './resolve.ts'
 
 /** Resolves an unsaved edit from a temporary file beside the inventory, so that imports and relative paths work. */
 export async function tryInventory(file: string, text: string): Promise<{ cluster: Cluster } | { why: string }> {
@@ -20,18 +20,18 @@ export async function tryInventory(file: string, text: string): Promise<{ cluste
         cause,
       })
     })
-    return await resolved(trial, file)
+    return await resolveTrialFile(trial, file)
   } finally {
     await rm(trial, { force: true })
   }
 }
 
-async function resolved(trial: string, file: string): Promise<{ cluster: Cluster } | { why: string }> {
+async function resolveTrialFile(trial: string, file: string): Promise<{ cluster: Cluster } | { why: string }> {
   try {
     const { inventory } = await readInventory(trial)
     const examined = examineInventory(inventory, { file, connects: false })
     if (examined.kind === 'right') return examined
-    const [first] = refusal(file, examined.problems, () => undefined).problems
+    const [first] = inventoryRefusal(file, examined.problems, () => undefined).problems
     return { why: first?.message ?? '' }
   } catch (error) {
     if (error instanceof DeployError) return { why: error.message.replaceAll(trial, file) }

@@ -6,7 +6,7 @@ import { bytesContent } from '#desired/file.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Host } from '#host/host.ts'
 
-/** Secrets that a host has only as long as the controller is connected. */
+/** Secrets that are lent to a host: the host keeps them only as long as the controller is connected. */
 export interface Loan {
   folder: string
   /** By their paths in `folder`. */

@@ -3,13 +3,14 @@ import { loginProgram } from '#deployed/login/program.ts'
 import type { Connection, Host, RunOptions, RunResult, Script } from '#host/host.ts'
 import { loginIn } from '#observe/parse/login.ts'
 import { lend, newLoanFolder } from './lend.ts'
-import { declaredPassword, keptPassword, type PasswordSources } from './passwords.ts'
+import { declaredPassword, passwordOnHost, type PasswordSources } from './passwords.ts'
 
 /**
- * Lets all scripts log in, also on a host that does not keep the right password: before the first `up`, after a change
- * of the password, or before `adopt --convert`. If a probe reports this, the host is lent the passwords of the
- * inventory and of the other hosts, and the probe is repeated. So a host that keeps the right one costs no round trip,
- * and no question.
+ * Wraps connections so that scripts can log in to etcd even if the host does not store the right password of root:
+ * before the first `up`, after a change of the password, or before `adopt --convert`. If a probe (a script that only
+ * reads) reports a failed login, the host temporarily gets the passwords of the inventory and of the other hosts, and
+ * the probe is repeated. A host that has the right password needs no extra round trip, and the user is not asked for
+ * the password.
  */
 export function passwordLender(sources: PasswordSources): (connection: Connection) => Connection {
   let known: Promise<Uint8Array[]> | undefined
@@ -20,6 +21,10 @@ export function passwordLender(sources: PasswordSources): (connection: Connectio
       : connection
 }
 
+/**
+ * Wraps one host. A loan is a temporary directory on it, with all known passwords and a program that tries them. Once
+ * it exists, each script (`block`) gets its path in the shell variable `ed_loan`.
+ */
 function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords: () => Promise<Uint8Array[]>): Host {
   const folder = newLoanFolder()
   let lending: Promise<boolean> | undefined
@@ -39,7 +44,8 @@ function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords
    * If a block reports a failed login, lends the passwords and repeats it. Only probes report this, so repeating is
    * safe.
    */
-  async function loggedIn(blocks: readonly Script[], result: RunResult, options: RunOptions): Promise<RunResult> {
+  async function retryWithLoan(blocks: readonly Script[], result: RunResult, options: RunOptions): Promise<RunResult> {
+    // A block whose output says nothing about a login has not failed one.
     const index = result.blocks.findIndex(({ stdout }) => (loginIn(stdout)?.kind ?? 'accepted') !== 'accepted')
     const probe = blocks[index]
     if (probe === undefined || !(await (lending ??= lendAll()))) return result
@@ -62,14 +68,15 @@ function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords
     close: () => host.close(),
     async run(blocks, options) {
       if (isLent) return host.run(withLoan(blocks), options)
-      return loggedIn(blocks, await host.run(blocks, options), options)
+      return retryWithLoan(blocks, await host.run(blocks, options), options)
     },
+    // `lock` takes the host's lock and runs the scripts in the same command, so these may need the loan too.
     async lock(fence, blocks, options) {
       if (isLent) return host.lock(fence, withLoan(blocks), options)
       const lock = await host.lock(fence, blocks, options)
       if (lock.kind !== 'locked') return lock
       try {
-        const result = await loggedIn(blocks, lock.result, options)
+        const result = await retryWithLoan(blocks, lock.result, options)
         return { kind: 'locked', result, lost: lock.lost, release: () => lock.release() }
       } catch (error) {
         await lock.release()
@@ -80,8 +87,8 @@ function lendingHost(host: Host, { cluster, signal }: PasswordSources, passwords
 }
 
 async function allPasswords(sources: PasswordSources): Promise<Uint8Array[]> {
-  const kept = [...sources.connections.keys()].map((name) => keptPassword(sources, name))
-  const found = await Promise.all([declaredPassword(sources), ...kept])
-  const all = found.flatMap((file) => (file instanceof Secret ? [Buffer.from(file.reveal())] : []))
+  const onHosts = [...sources.connections.keys()].map((name) => passwordOnHost(sources, name))
+  const passwordFiles = await Promise.all([declaredPassword(sources), ...onHosts])
+  const all = passwordFiles.flatMap((file) => (file instanceof Secret ? [Buffer.from(file.reveal())] : []))
   return all.filter((bytes, index) => all.findIndex((other) => other.equals(bytes)) === index)
 }

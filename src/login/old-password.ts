@@ -3,16 +3,20 @@ import { root } from '#inventory/auth-names.ts'
 import { secretText } from '#inventory/explain/entry.ts'
 import type { SecretSource } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
-import { replacementOf, type Replacement } from './password-history.ts'
+import { readPasswordReplacement, type Replacement } from './password-history.ts'
 
 type Asking = Pick<Session, 'cluster' | 'ask' | 'answered' | 'emit'>
 
+/**
+ * If several administrators manage a cluster, one may still have a password that another has replaced. Setting it again
+ * would lock out the clients, so this error refuses it. `by` is empty if it is unknown who has replaced it.
+ */
 export function replacedError({ user, by, at }: Replacement, source: SecretSource): DeployError {
-  const place = source.from === 'prompt' ? 'that you typed' : `in the ${secretText(source)}`
+  const origin = source.from === 'prompt' ? 'that you typed' : `in the ${secretText(source)}`
   const when = by === '' ? '' : ` by ${by} at ${at.replace(/\.\d+Z$/, 'Z')}`
   return refusedError({
     code: 'password-replaced',
-    message: `the password of ${user} ${place} was replaced${when}`,
+    message: `the password of ${user} ${origin} was replaced${when}`,
     tried: 'compare it with the passwords that were set',
     next: [
       `get the present password${by === '' ? '' : ` from ${by}`}, and use it instead`,
@@ -37,8 +41,9 @@ export async function askForOldPassword(session: Asking, user: string, { message
 }
 
 /**
- * Whether the user has allowed a replaced password. Always true without shared state, as no other administrator's
- * change can be undone then.
+ * Whether a replaced password may be set again; undefined if the user was not asked yet. `cluster.state` is set if the
+ * controllers of several administrators share their files through the hosts. Without it, the answer is always yes, as
+ * no other administrator's change can be undone.
  */
 function answerFor({ cluster, answered }: Pick<Session, 'cluster' | 'answered'>, user: string): boolean | undefined {
   return cluster.state === undefined ? true : answered.allowsOldPassword?.get(user)
@@ -50,8 +55,8 @@ export async function oldRootRefusal(
 ): Promise<DeployError | undefined> {
   const source = session.cluster.auth?.root?.password
   if (source === undefined || answerFor(session, root) === true) return undefined
-  // The step that needs a missing password reports it.
+  // Ignore a password that cannot be read: the step that needs it reports that.
   const secret = await session.reveal(source).catch(() => undefined)
-  const replacement = secret && (await replacementOf(await session.state.openPki(), root, secret))
+  const replacement = secret && (await readPasswordReplacement(await session.state.openPki(), root, secret))
   return replacement && replacedError(replacement, source)
 }

@@ -8,7 +8,9 @@ import type { Secret } from '#base/secret.ts'
 import { scrypt } from './scrypt.ts'
 import { storedFile, type PkiFolder } from './stored-file.ts'
 
-/** Who has replaced a password, and when. Both are empty if an older release has done it. */
+/**
+ * Who has replaced a password of `user`, and when. `by` and `at` are empty if an old etcd-deploy did not record them.
+ */
 export interface Replacement {
   user: string
   by: string
@@ -17,7 +19,10 @@ export interface Replacement {
 
 const schema = z.array(z.object({ user: z.string(), hash: z.string(), by: z.string(), at: z.string() }))
 
-/** The salted hashes of all passwords that were set, oldest first. It outlives a restore and the deletion of a user. */
+/**
+ * The salted hashes of all passwords that were set for etcd's users, oldest first. With them, a command notices that an
+ * administrator's outdated password would undo a change. The file outlives a restore and the deletion of a user.
+ */
 const history = storedFile('password-history.json', schema)
 
 type Entry = Replacement & { hash: string }
@@ -27,51 +32,65 @@ export function passwordsByUser(store: PkiFolder | undefined): Map<string, Entry
   return Map.groupBy(history.read(store) ?? [], ({ user }) => user)
 }
 
-/** Returns undefined for the newest password of the user, and for one that it has never had. */
-export async function replacementOf(
+/**
+ * If this is an old password of the user, returns who replaced it and when. Returns undefined for the newest password,
+ * and for one that the user has never had.
+ */
+export async function readPasswordReplacement(
   store: PkiFolder | undefined,
   user: string,
   password: Secret,
 ): Promise<Replacement | undefined> {
-  return replacementIn(passwordsByUser(store).get(user) ?? [], password)
+  return findPasswordReplacement(passwordsByUser(store).get(user) ?? [], password)
 }
 
-/** Works like `replacementOf`, with the passwords of one user. */
-export async function replacementIn(own: readonly Entry[], password: Secret): Promise<Replacement | undefined> {
-  if (own.length < 2) return undefined
-  const salts = new Set(own.map(({ hash }) => saltOf(hash)))
+/** Works like `readPasswordReplacement`, with the passwords of one user. */
+export async function findPasswordReplacement(
+  userEntries: readonly Entry[],
+  password: Secret,
+): Promise<Replacement | undefined> {
+  if (userEntries.length < 2) return undefined
+  const salts = new Set(userEntries.map(({ hash }) => saltOf(hash)))
   const hashes = await Promise.all([...salts].map((salt) => hashOf(password, salt)))
-  const index = own.findLastIndex(({ hash }) => hashes.includes(hash))
-  const next = index === -1 ? undefined : own[index + 1]
-  return next && { user: next.user, by: next.by, at: next.at }
+  const index = userEntries.findLastIndex(({ hash }) => hashes.includes(hash))
+  // The entry after this password's last one is the password that has replaced it.
+  const successor = index === -1 ? undefined : userEntries[index + 1]
+  return successor && { user: successor.user, by: successor.by, at: successor.at }
 }
 
 /**
- * Adds a password before etcd gets it, so that no interruption hides the change, and returns its hash. `before`: the
- * hash of the present one, which an older release has not added.
+ * Records a password and returns its hash. Call it before etcd gets the password, so that an interruption cannot hide
+ * the change. `currentHash` is the hash of the password that is being replaced, or '' if unknown. It is added first if
+ * the history lacks it, as after an older release of etcd-deploy.
  */
-export async function addToHistory(store: PkiFolder, user: string, password: Secret, before = ''): Promise<string> {
-  return (await addAllToHistory(store, new Map([[user, password]]), new Map([[user, before]]))).get(user) ?? ''
+export async function addToHistory(
+  store: PkiFolder,
+  user: string,
+  password: Secret,
+  currentHash = '',
+): Promise<string> {
+  return (await addAllToHistory(store, new Map([[user, password]]), new Map([[user, currentHash]]))).get(user) ?? ''
 }
 
 /** Works like `addToHistory` for many users, and writes the file once. */
 export async function addAllToHistory(
   store: PkiFolder,
   passwords: ReadonlyMap<string, Secret>,
-  present: ReadonlyMap<string, string>,
+  currentHashes: ReadonlyMap<string, string>,
 ): Promise<Map<string, string>> {
   const hashes = new Map<string, string>()
   if (passwords.size === 0) return hashes
   const all = history.read(store) ?? []
-  const known = new Set(all.map(({ hash }) => hash))
-  for (const [user, hash] of present)
-    if (passwords.has(user) && hash !== '' && !known.has(hash)) all.push({ user, hash, by: '', at: '' })
-  const newest = new Map(all.map(({ user, hash }) => [user, hash]))
+  const recordedHashes = new Set(all.map(({ hash }) => hash))
+  for (const [user, hash] of currentHashes)
+    if (passwords.has(user) && hash !== '' && !recordedHashes.has(hash)) all.push({ user, hash, by: '', at: '' })
+  const newestHashByUser = new Map(all.map(({ user, hash }) => [user, hash]))
   for (const [user, password] of passwords) {
-    const last = newest.get(user)
-    // All passwords of a user share one salt, so that a long history costs no more time.
-    const hash = await hashOf(password, last && saltOf(last))
-    if (hash !== last) all.push({ user, hash, by: `${administrator()}@${hostname()}`, at: new Date().toISOString() })
+    const newestHash = newestHashByUser.get(user)
+    // All passwords of a user share one salt, so that one slow scrypt call can search the whole history.
+    const hash = await hashOf(password, newestHash && saltOf(newestHash))
+    if (hash !== newestHash)
+      all.push({ user, hash, by: `${administrator()}@${hostname()}`, at: new Date().toISOString() })
     hashes.set(user, hash)
   }
   await history.write(store, all)
@@ -80,7 +99,10 @@ export async function addAllToHistory(
 
 export const passwordHistoryPath = 'pki/auth/password-history.json'
 
-/** Joins the files of several branches of `pki/`, so that keeping one branch forgets no replacement. */
+/**
+ * Merges the histories from copies of `pki/` that have diverged, so that no replacement is forgotten when the user
+ * keeps only one copy.
+ */
 export function mergePasswordHistories(files: readonly Buffer[]): Buffer {
   const all = files.flatMap((file) => schema.parse(JSON.parse(file.toString())))
   const distinct = new Map(all.map((each) => [`${each.hash} ${each.at}`, each]))

@@ -1,4 +1,4 @@
-import { DeployError } from '#base/errors.ts'
+import { DeployError, usageError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import { loginLayoutOf } from '#deployed/login/layout.ts'
 import type { Connection } from '#host/host.ts'
@@ -15,7 +15,7 @@ export interface PasswordSources {
   signal: AbortSignal
 }
 
-/** The password of the inventory, or the reason why it is not at hand. */
+/** Returns the inventory's password of root, or the error that explains why it cannot be read. */
 export async function declaredPassword({
   cluster,
   reveal,
@@ -24,15 +24,22 @@ export async function declaredPassword({
   const source = cluster.auth?.root?.password
   if (source === undefined) return new DeployError({ message: 'the inventory has no auth.root.password' })
   try {
-    return await passwordFile(await reveal(source), cluster.name)
+    const password = await reveal(source)
+    // The hosts use only the first line.
+    if (password.reveal().split('\n', 1)[0]?.trim() === '')
+      return usageError('the password of root is empty', 'provide it as auth.root.password says, on the first line')
+    return await passwordFile(password, cluster.name)
   } catch (error) {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     return error
   }
 }
 
-/** Reads the file of one host. The content bypasses the output of sudo, which sudo may record. */
-export async function keptPassword(
+/**
+ * Reads the password file that one host stores, or returns undefined. The content bypasses the output of sudo, which
+ * sudo may record.
+ */
+export async function passwordOnHost(
   { cluster, connections, signal }: Omit<PasswordSources, 'reveal'>,
   name: string,
 ): Promise<PasswordFile | undefined> {
@@ -52,8 +59,8 @@ export async function keptPassword(
 }
 
 /**
- * The file's checksum appears in scripts, which sudo may record. The file's second line makes it slow to guess the
- * password from that checksum.
+ * Builds the file that hosts store: the password, and a slow hash of it. The file's checksum appears in scripts, which
+ * sudo may record. The second line makes it slow to guess the password from that checksum.
  */
 export async function passwordFile(password: Secret, salt: string): Promise<PasswordFile> {
   const hash = await scrypt(password.reveal(), salt)

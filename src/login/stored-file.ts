@@ -3,11 +3,11 @@ import { dirname, join } from 'node:path'
 
 import type { z } from 'zod'
 
-import { writeFiles } from '#base/durable-files.ts'
 import { refusedError } from '#base/errors.ts'
+import { writeInPki } from '#pki/files.ts'
 import { hasCode } from '#pki/publish.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
 
 export type PkiFolder = Pick<PkiStore, 'folder'>
 
@@ -26,7 +26,7 @@ export function storedFile<T>(name: string, schema: z.ZodType<T>): StoredFile<T>
         return schema.parse(JSON.parse(readFileSync(pathIn(store), 'utf8')))
       } catch (error) {
         if (hasCode(error, 'ENOENT')) return undefined
-        // The message of the parser would quote the key.
+        // Omit the parser's message, because it could quote a private key from the file.
         throw refusedError({
           message: `${pathIn(store)} is damaged or cannot be read`,
           next: 'restore it from a backup of pki/; or delete it, and run the same command again',
@@ -35,8 +35,8 @@ export function storedFile<T>(name: string, schema: z.ZodType<T>): StoredFile<T>
     },
     async write(store, value) {
       const path = pathIn(store)
-      refuseUnwritable(dirname(path), 'facts about users and their logins')
-      writeFiles([{ path, content: `${JSON.stringify(value, undefined, 2)}\n`, mode: 0o600 }])
+      refuseUnwritablePki(dirname(path), 'facts about users and their logins')
+      writeInPki(store.folder, [{ path, content: `${JSON.stringify(value, undefined, 2)}\n` }])
     },
   }
 }

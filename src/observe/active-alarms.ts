@@ -7,8 +7,8 @@ import { reachedHosts, withHost, type ObservedState } from './state.ts'
  * count only if no member is healthy.
  */
 export function activeAlarms(observed: ObservedState): Alarm[] {
-  const hosts = reachedHosts(observed).map(([, on]) => on)
-  const healthy = hosts.filter((on) => isHealthy(on))
+  const hosts = reachedHosts(observed).map(([, hostState]) => hostState)
+  const healthy = hosts.filter((hostState) => isHealthy(hostState))
   const texts = (healthy.length > 0 ? healthy : hosts).flatMap(({ etcd }) => etcd?.status?.errors ?? [])
   const alarms = texts.flatMap((text) => alarmIn(text) ?? [])
   return [...new Map(alarms.map((alarm) => [`${alarm.memberId} ${alarm.kind}`, alarm])).values()]
@@ -30,9 +30,9 @@ export function withoutAlarms(observed: ObservedState): ObservedState {
  * as a missing leader, are not alarms.
  */
 function alarmIn(text: string): Alarm | undefined {
-  const found = /^\s*(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)/.exec(text)
-  if (found === null) return undefined
-  const [, id = '0', kind] = found
+  const match = /^\s*(?:memberID:\s*(\d+)\s+)?alarm:\s*(\w+)/.exec(text)
+  if (match === null) return undefined
+  const [, id = '0', kind] = match
   return {
     memberId: BigInt(id).toString(16),
     kind: kind === 'NOSPACE' || kind === 'CORRUPT' ? kind : 'unknown',

@@ -11,6 +11,7 @@ import type { ObservedState } from './state.ts'
  * members have elected a new one.
  */
 export async function observeAfterElection(context: ObserveContext): Promise<ObservedState> {
+  // Read up to three more times, a second apart. That is etcd's default election timeout.
   for (let readingsLeft = 3; ; readingsLeft -= 1) {
     const observed = await observeHosts(context)
     if (readingsLeft === 0 || !mayBeElecting(context.cluster, observed)) return observed

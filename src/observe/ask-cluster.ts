@@ -19,17 +19,20 @@ export interface ClusterAnswers {
   through: string
   /** Undefined if the member did not answer. */
   alarms: Alarm[] | undefined
-  /** By client URL. */
+  /** The answers of other members, which were queried from the host of `through`, by client URL. */
   others: ReadonlyMap<string, { healthy: boolean; status: EndpointStatus | undefined }>
 }
 
-/** Prefers a healthy member to one that only knows a leader. */
+/** Picks the member for a request about the whole cluster. Prefers a healthy one to one that only knows a leader. */
 export function memberToAsk(cluster: Cluster, observed: ObservedState): Node | undefined {
   const knowLeader = cluster.nodes.filter(({ name }) => reached(observed, name)?.etcd?.status?.leader !== undefined)
   return knowLeader.find(({ name }) => isHealthy(reached(observed, name))) ?? knowLeader[0]
 }
 
-/** etcd lists its alarms through raft, so one member is asked instead of all. */
+/**
+ * Asks the member of `node` for the alarms; etcd lists them through raft, so one member is enough. Also queries health
+ * and status at the client URLs in `others` from that host, which works for members that SSH does not reach.
+ */
 export async function askCluster(
   cluster: Cluster,
   { node, host, others }: { node: Node; host: Host; others: readonly string[] },
@@ -40,6 +43,10 @@ export async function askCluster(
   return readAsked(node.name, others, stdout)
 }
 
+/**
+ * Parses the output of ask-cluster.sh, in which each line begins with the request that it answers: `alarms`, `health-N`
+ * or `status-N`, where N is an index of `others`.
+ */
 export function readAsked(through: string, others: readonly string[], stdout: string): ClusterAnswers {
   const lines = stdout.split('\n')
   const answer = (name: string): string =>

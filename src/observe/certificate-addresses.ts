@@ -6,7 +6,7 @@ import type { ObservedAddress, ReachedHost } from './state.ts'
  * The addresses of a host from which its member may connect to peers: etcd compares them with the peer certificate.
  * Service addresses (keepalived, kube-vip, MetalLB) move between hosts and are never a source. A certificate with such
  * an address would be reissued after each move, so clients need it in `sans`. An address that a route names as its
- * source is one in any case.
+ * source always counts.
  */
 export function sourceAddresses({ addresses }: Pick<ReachedHost, 'addresses'>): string[] {
   return addresses
@@ -21,11 +21,15 @@ export function sourceAddresses({ addresses }: Pick<ReachedHost, 'addresses'>): 
  */
 export function sourcesTowards(host: Pick<ReachedHost, 'addresses'>, targets: readonly string[]): string[] {
   const sources = new Set(sourceAddresses(host))
-  const own = host.addresses.filter(({ address }) => sources.has(address))
+  const sourceCandidates = host.addresses.filter(({ address }) => sources.has(address))
   const used = targets.flatMap((target) => {
-    const alike = own.filter(({ address }) => isIP(address) === isIP(target))
-    const direct = alike.filter((observed) => isInNetworkOf(observed, target) || isUnused(observed, host.addresses))
-    return (direct.length > 0 ? direct : alike).map(({ address }) => address)
+    const sameFamily = sourceCandidates.filter(({ address }) => isIP(address) === isIP(target))
+    // An unused address is among the candidates only because a route names it as its source. It counts for every
+    // target, as the destination of that route is not known here.
+    const direct = sameFamily.filter(
+      (observed) => isInNetworkOf(observed, target) || isUnused(observed, host.addresses),
+    )
+    return (direct.length > 0 ? direct : sameFamily).map(({ address }) => address)
   })
   return [...new Set(used)]
 }

@@ -8,7 +8,7 @@ export function slowestClockMs(observed: ObservedState, controllerMs: number): n
 /** By how many milliseconds the clock of each host is ahead of the controller's, at least and at most. */
 export function offsetsOf(observed: ObservedState): Offset[] {
   return reachedHosts(observed)
-    .filter(([, on]) => Number.isFinite(on.clock.hostMs))
+    .filter(([, hostState]) => Number.isFinite(hostState.clock.hostMs))
     .map(([name, { clock }]) => ({ name, least: clock.hostMs - clock.latestMs, most: clock.hostMs - clock.earliestMs }))
 }
 
@@ -19,7 +19,7 @@ export interface Offset {
 }
 
 /** Rounded, so that a second reading gives the same text. */
-export function durationText(durationMs: number): string {
+export function roundedDurationText(durationMs: number): string {
   const seconds = durationMs / 1000
   if (seconds < 120) return `${seconds < 10 ? seconds.toFixed(1) : Math.floor(seconds)} s`
   const minutes = Math.floor(seconds / 60)

@@ -4,14 +4,14 @@ import { localClientUrl } from '#inventory/network/urls.ts'
 
 /** The arguments of use-member.sh, in their order. */
 export function memberAccess(cluster: Cluster, node: Node): string[] {
-  const at = layoutOf(cluster)
-  const url = [localClientUrl(cluster, node), ...foundLines(node)].join('\n')
-  return [cluster.service.name, at.etcdctl, at.adminCa, at.adminCert, at.adminKey, url]
+  const layout = layoutOf(cluster)
+  const url = [localClientUrl(cluster, node), ...unmanagedAccessLines(node)].join('\n')
+  return [cluster.service.name, layout.etcdctl, layout.adminCa, layout.adminCert, layout.adminKey, url]
 }
 
-/** How to reach the member as long as it runs as another tool has set it up. */
-function foundLines({ found }: Node): string[] {
-  if (found === undefined) return []
-  const { url, etcdctl, ca, cert, key } = found.access
-  return [found.pid, etcdctl, url, ca, cert, key]
+/** The lines that tell the script how to reach a member that another tool has set up. */
+function unmanagedAccessLines({ found: unmanagedMember }: Node): string[] {
+  if (unmanagedMember === undefined) return []
+  const { url, etcdctl, ca, cert, key } = unmanagedMember.access
+  return [unmanagedMember.pid, etcdctl, url, ca, cert, key]
 }

@@ -4,7 +4,7 @@ import { reachedHosts, type ObservedState } from './state.ts'
 
 /**
  * Whether short-lived certificates are normal in this cluster, because `maintain` renews them or a signer decides their
- * lifetime. Warnings then come at a share of the lifetime, and not always 30 days before the end.
+ * lifetime. Warnings then come at a share of the lifetime, and not always 30 days before expiry.
  */
 export function followsLifetime({ cluster, observed }: { cluster: Cluster; observed: ObservedState }): boolean {
   if (cluster.isMaintained === true || cluster.pki.signer !== undefined) return true

@@ -3,7 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { InventoryMistake, type InventoryPlace } from '#inventory/mistake.ts'
+import { InventoryMistake, type InventoryLocation } from '#inventory/mistake.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from './data/member-data.ts'
@@ -12,22 +12,32 @@ import { isHealthy, matchedMembers, memberNameOn, reportedIds } from './members.
 import { reached, type ObservedState } from './state.ts'
 
 /**
- * Reasons why etcd's members cannot be matched with the nodes of the inventory. No command may change these members
+ * Each of etcd's members is matched with a node of the inventory, by ID, address and name. Reports the conflicts: one
+ * node that matches several members, or one member that matches several nodes. No command may change these members
  * until that is corrected.
  */
 export function identityProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const matches = matchedMembers(cluster, observed) ?? []
   const conflicts = matches.filter((match) => match.kind === 'conflicting')
   const nodes = cluster.nodes.filter((node) => conflicts.some((match) => match.nodes.includes(node)))
-  const found = nodes.flatMap((node) => {
+  const nodeConflicts = nodes.flatMap((node) => {
     const members = conflicts.filter((match) => match.nodes.includes(node)).map(({ member }) => member)
-    return members.length < 2 ? [] : [{ members, error: ofNode(cluster, node, members, observed) }]
+    return members.length < 2 ? [] : [{ members, error: nodeConflictError(cluster, node, members, observed) }]
   })
-  const rest = conflicts.filter(({ member }) => !found.some(({ members }) => members.includes(member)))
-  return [...found.map(({ error }) => ({ error })), ...rest.map((match) => ({ error: ofMember(cluster, match) }))]
+  // In the remaining conflicts, one member matches several nodes.
+  const memberConflicts = conflicts.filter(
+    ({ member }) => !nodeConflicts.some(({ members }) => members.includes(member)),
+  )
+  return [
+    ...nodeConflicts.map(({ error }) => ({ error })),
+    ...memberConflicts.map((match) => ({ error: memberConflictError(cluster, match) })),
+  ]
 }
 
-/** The same for one node, at most one problem. Empty if its member is known, or if etcd has none. */
+/**
+ * Like `identityProblems`, for one node. Returns at most one problem, and none if the node's member is identified or
+ * etcd has none.
+ */
 export function nodeIdentityProblems(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const matches = matchedMembers(cluster, observed) ?? []
   const isUnclear = matches.some(
@@ -35,11 +45,14 @@ export function nodeIdentityProblems(cluster: Cluster, name: NodeName, observed:
   )
   if (!isUnclear) return []
   const problems = identityProblems(cluster, observed)
-  const own = problems.filter(({ error }) => error.host === name)
-  return (own.length > 0 ? own : problems).slice(0, 1)
+  const nodeProblems = problems.filter(({ error }) => error.host === name)
+  return (nodeProblems.length > 0 ? nodeProblems : problems).slice(0, 1)
 }
 
-/** Reasons why a command must not change the members of these nodes: it would change another member. */
+/**
+ * Reports the `targets` whose member is ambiguous, or whose host runs another node's member. A command for these nodes
+ * could change the wrong member.
+ */
 export function targetProblems(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
   const unclear = [...targets].flatMap((name) => nodeIdentityProblems(cluster, name, observed))
   // One conflict may concern several targets.
@@ -49,14 +62,14 @@ export function targetProblems(cluster: Cluster, observed: ObservedState, target
 }
 
 /** Several members have the same name, so only an ID identifies one of them. */
-export function namesakes(name: string, members: readonly MemberEntry[]): DeployError {
+export function duplicateNameError(name: string, members: readonly MemberEntry[]): DeployError {
   return refusedError({
     code: 'duplicate-member-name',
     message: `etcd has ${members.length} members named ${name}`,
     tried: "read etcd's list of members",
-    answered: listed(members),
-    // `status` numbers these lines. Each begins with "if", so that they do not look like steps that remove both
-    // members.
+    answered: membersText(members),
+    // `status` prints advice as a numbered list. Each line begins with "if", so that nobody follows all of them and
+    // removes both members.
     next: members.map(
       ({ id, peerUrls }) => `if the one at ${peerUrls.join(', ')} is dead: ${suggest`member remove ${id}`}`,
     ),
@@ -65,28 +78,28 @@ export function namesakes(name: string, members: readonly MemberEntry[]): Deploy
 
 /**
  * Finds hosts that have the member of another node, because of a wrong address in the inventory. Writing this node's
- * files there would stop that member.
+ * files there would stop that member. `joiningNode`, which the command is adding to the cluster, is not checked here.
  */
-export function wrongHostProblems(cluster: Cluster, observed: ObservedState, joins?: NodeName): Problem[] {
+export function wrongHostProblems(cluster: Cluster, observed: ObservedState, joiningNode?: NodeName): Problem[] {
   const matches = matchedMembers(cluster, observed) ?? []
   return cluster.nodes.flatMap((node) => {
-    const on = reached(observed, node.name)
-    if (on === undefined || node.name === joins) return []
-    if (on.process === undefined && !hasMemberData(clusterOn(cluster, node), on)) return []
-    const found = memberNameOn(cluster, on)
-    const own = matches.find((match) => match.kind === 'matched' && match.node === node)?.member.name
-    if (found === undefined || found === node.name || found === own) return []
+    const hostState = reached(observed, node.name)
+    if (hostState === undefined || node.name === joiningNode) return []
+    if (hostState.process === undefined && !hasMemberData(clusterOn(cluster, node), hostState)) return []
+    const nameOnHost = memberNameOn(cluster, hostState)
+    const listedName = matches.find((match) => match.kind === 'matched' && match.node === node)?.member.name
+    if (nameOnHost === undefined || nameOnHost === node.name || nameOnHost === listedName) return []
     return [
       {
         error: new InventoryMistake({
-          place: placeOf(cluster, node),
+          place: nodeKeyLocation(cluster, node),
           code: 'host-of-another',
-          message: `the host that answers has the member ${found}, not ${node.name}`,
+          message: `the host that answers has the member ${nameOnHost}, not ${node.name}`,
           host: node.name,
           tried: `read the settings of the member at ${node.ssh.host}`,
           next: [
             `correct the address of ${node.name}`,
-            `or, if ${found} was renamed in the inventory: restore its name`,
+            `or, if ${nameOnHost} was renamed in the inventory: restore its name`,
           ],
         }),
       },
@@ -94,36 +107,43 @@ export function wrongHostProblems(cluster: Cluster, observed: ObservedState, joi
   })
 }
 
-function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], observed: ObservedState): DeployError {
+/** Explains why one node matches several members, by its host's member ID, its address or its name. */
+function nodeConflictError(
+  cluster: Cluster,
+  node: Node,
+  members: readonly MemberEntry[],
+  observed: ObservedState,
+): DeployError {
   const { name, peer } = node
   const ids = reportedIds(observed)
-  const reported = members.find(({ id }) => id === ids.get(name))
-  const there = members.find((member) => isAt(cluster, node, member))
-  const named = members.filter((member) => member.name === name)
+  const memberOnHost = members.find(({ id }) => id === ids.get(name))
+  const memberAtAddress = members.find((member) => isAt(cluster, node, member))
+  const membersWithName = members.filter((member) => member.name === name)
   const facts = {
     host: name,
     tried: "compare etcd's members with the inventory",
-    answered: listed(members),
+    answered: membersText(members),
     exitCode: exitCode.refused,
   }
-  const owner = reported && cluster.nodes.find((other) => other !== node && isAt(cluster, other, reported))
-  const on = reached(observed, name)
-  if (owner !== undefined && on !== undefined && memberNameOn(cluster, on) === name)
-    return new DeployError({ ...facts, ...copied(cluster, name, owner.name, observed) })
-  if (reported !== undefined && there !== undefined && there !== reported)
+  // If the host is set up for this node, but runs with the ID of another node's member, its data is a copy.
+  const owner = memberOnHost && cluster.nodes.find((other) => other !== node && isAt(cluster, other, memberOnHost))
+  const hostState = reached(observed, name)
+  if (owner !== undefined && hostState !== undefined && memberNameOn(cluster, hostState) === name)
+    return new DeployError({ ...facts, ...copiedDataDetails(cluster, name, owner.name, observed) })
+  if (memberOnHost !== undefined && memberAtAddress !== undefined && memberAtAddress !== memberOnHost)
     return new InventoryMistake({
       ...facts,
-      place: placeOf(cluster, node, 'ssh'),
+      place: nodeKeyLocation(cluster, node, 'ssh'),
       code: 'host-of-another',
-      message: `SSH for ${name} leads to the host of another member, ${reported.name || reported.id}`,
+      message: `SSH for ${name} leads to the host of another member, ${memberOnHost.name || memberOnHost.id}`,
       next: `correct ssh.host of ${name}, or its address`,
     })
-  const own = named.find((member) => member !== there)
-  if (own === undefined || there === undefined) return namesakes(name, members)
-  const [url = ''] = own.peerUrls
+  const memberByName = membersWithName.find((member) => member !== memberAtAddress)
+  if (memberByName === undefined || memberAtAddress === undefined) return duplicateNameError(name, members)
+  const [url = ''] = memberByName.peerUrls
   return new InventoryMistake({
     ...facts,
-    place: placeOf(cluster, node),
+    place: nodeKeyLocation(cluster, node),
     code: 'address-of-another',
     message: `the name ${name} and the address ${peer.address} belong to two members`,
     next: [
@@ -133,11 +153,16 @@ function ofNode(cluster: Cluster, node: Node, members: readonly MemberEntry[], o
   })
 }
 
-/** etcd starts with the member ID in its data, and gives that member the name and the client URL of this host. */
-function copied(cluster: Cluster, name: NodeName, owner: NodeName, observed: ObservedState) {
+/**
+ * The error for the node `name`, whose host has a copy of `owner`'s data. etcd takes its member ID from the data, so it
+ * runs as `owner`'s member, and overwrites that member's name and client URL with its own.
+ */
+function copiedDataDetails(cluster: Cluster, name: NodeName, owner: NodeName, observed: ObservedState) {
   const { service, nodes } = cluster
-  const left = nodes.filter((node) => ![name, owner].includes(node.name) && isHealthy(reached(observed, node.name)))
-  const downtime = left.length < quorumOf(nodes.length) ? 'writes stop during this restart: ' : ''
+  const healthyOthers = nodes.filter(
+    (node) => ![name, owner].includes(node.name) && isHealthy(reached(observed, node.name)),
+  )
+  const downtime = healthyOthers.length < quorumOf(nodes.length) ? 'writes stop during this restart: ' : ''
   return {
     code: 'data-copied',
     message: `${name} has a copy of ${owner}'s data, and runs as that member`,
@@ -150,24 +175,28 @@ function copied(cluster: Cluster, name: NodeName, owner: NodeName, observed: Obs
 }
 
 /** One member matches several nodes. */
-function ofMember(cluster: Cluster, { member, nodes }: Extract<MemberMatch, { kind: 'conflicting' }>): DeployError {
+function memberConflictError(
+  cluster: Cluster,
+  { member, nodes }: Extract<MemberMatch, { kind: 'conflicting' }>,
+): DeployError {
   const node = nodes.find((each) => isAt(cluster, each, member)) ?? nodes[0]
   const names = nodes.map(({ name }) => name).join(' and ')
   return new InventoryMistake({
-    place: placeOf(cluster, node),
+    place: nodeKeyLocation(cluster, node),
     message: `${names} of the inventory are the same member in etcd`,
     host: node?.name,
     tried: "compare etcd's members with the inventory",
-    answered: listed([member]),
+    answered: membersText([member]),
     next: `correct the names and addresses of ${names}`,
   })
 }
 
-export function placeOf({ file }: Cluster, node: Node | undefined, key = 'address'): InventoryPlace {
+/** The place of a node's key in the inventory's file, for an error that points there. */
+export function nodeKeyLocation({ file }: Cluster, node: Node | undefined, key = 'address'): InventoryLocation {
   return { file, path: ['nodes', ...(node === undefined ? [] : [node.name, key])] }
 }
 
-function listed(members: readonly MemberEntry[]): string {
+function membersText(members: readonly MemberEntry[]): string {
   return members.map(({ id, name, peerUrls }) => `${id} is ${name || 'unnamed'} at ${peerUrls.join(', ')}`).join('\n')
 }
 

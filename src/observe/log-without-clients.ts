@@ -2,7 +2,10 @@ import { isLoopback } from '#inventory/network/urls.ts'
 import { rejectionIn } from './clients/rejections.ts'
 
 interface Callers {
-  /** The addresses of the hosts. They decide for older releases, which do not name the port. */
+  /**
+   * The addresses of the cluster's hosts. Older releases do not log the port, so any other remote address counts as a
+   * client.
+   */
   hosts: ReadonlySet<string>
   /** Our own request got through, so a rejected local caller was another program. */
   hasAnswered: boolean

@@ -14,12 +14,12 @@ export function lacksLogin({ etcd }: ReachedHost): boolean {
 }
 
 /** Whether all members can be read without a password: authentication is off, or the certificate is the login. */
-export function isOpen(observed: ObservedState): boolean {
+export function needsNoPassword(observed: ObservedState): boolean {
   const all = reachedHosts(observed).map(([, { etcd }]) => etcd)
   return all.length > 0 && all.every((etcd) => etcd?.healthy === true && etcd.wantsUser !== true && !etcd.login)
 }
 
-/** Its running member takes the common name of a certificate as the user. */
+/** Whether the host's running member takes the common name of a certificate as the user. */
 export function takesCertificateLogin({ process }: ReachedHost): boolean {
   return process?.environment['ETCD_CLIENT_CERT_AUTH'] === 'true'
 }

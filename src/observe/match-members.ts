@@ -3,10 +3,10 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { formerPeerUrl, peerUrl } from '#inventory/network/urls.ts'
 
 /** A sign that a member in etcd's list belongs to a node. `id` means that the node's host reports the member's ID. */
-export type Sign = 'id' | 'peer URL' | 'name'
+export type MemberEvidence = 'id' | 'peer URL' | 'name'
 
 export type MemberMatch =
-  | { kind: 'matched'; member: MemberEntry; node: Node; by: readonly Sign[] }
+  | { kind: 'matched'; member: MemberEntry; node: Node; by: readonly MemberEvidence[] }
   /** The inventory does not have this member. */
   | { kind: 'unknown'; member: MemberEntry }
   /** The member's signs lead to several nodes, or another member's signs lead to the same node. */
@@ -23,21 +23,21 @@ export function matchMembers(
   ids: ReadonlyMap<NodeName, string> = new Map(),
 ): MemberMatch[] {
   const all = members.map((member) => signsOf(cluster, member, ids))
-  const claims = all.map((signs) => ({ signs, nodes: nodesOf(withoutWeakSigns(signs, all)) }))
-  return claims.map((claim): MemberMatch => {
-    const { signs, nodes } = claim
+  const candidates = all.map((signs) => ({ signs, nodes: nodesOf(withoutWeakSigns(signs, all)) }))
+  return candidates.map((candidate): MemberMatch => {
+    const { signs, nodes } = candidate
     const { member } = signs
     const [node] = nodes
     if (node === undefined) return { kind: 'unknown', member }
-    const isShared = claims.some((other) => other !== claim && other.nodes.includes(node))
+    const isShared = candidates.some((other) => other !== candidate && other.nodes.includes(node))
     if (nodes.length > 1 || isShared) return { kind: 'conflicting', member, nodes: nodesOf(signs) }
     return { kind: 'matched', member, node, by: kinds.filter((kind) => signs[kind].includes(node)) }
   })
 }
 
-type Signs = { member: MemberEntry } & Record<Sign, readonly Node[]>
+type Signs = { member: MemberEntry } & Record<MemberEvidence, readonly Node[]>
 
-const kinds = ['id', 'peer URL', 'name'] as const satisfies readonly Sign[]
+const kinds = ['id', 'peer URL', 'name'] as const satisfies readonly MemberEvidence[]
 
 /** The nodes to which each sign of a member leads. */
 function signsOf(cluster: Cluster, member: MemberEntry, ids: ReadonlyMap<NodeName, string>): Signs {
@@ -56,8 +56,8 @@ function signsOf(cluster: Cluster, member: MemberEntry, ids: ReadonlyMap<NodeNam
  */
 export function isAt(cluster: Cluster, node: Node, { peerUrls }: Pick<MemberEntry, 'peerUrls'>): boolean {
   const previous = node.formerly === undefined ? [] : [formerPeerUrl(cluster, node.formerly)]
-  const places = [peerUrl(cluster, node), ...previous].map(withoutScheme)
-  return peerUrls.some((url) => places.includes(withoutScheme(url)))
+  const nodeUrls = [peerUrl(cluster, node), ...previous].map(withoutScheme)
+  return peerUrls.some((url) => nodeUrls.includes(withoutScheme(url)))
 }
 
 function withoutScheme(url: string): string {

@@ -1,11 +1,13 @@
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import type { Certificate } from '#pki/certificate.ts'
 import { daysLeft, isDue } from '#pki/reissue.ts'
+import { certificatesInHostFile } from './certificates-in.ts'
 import { followsLifetime } from './follows-lifetime.ts'
 import type { ObservedHandshake, ObservedWire } from './network/tls-endpoints.ts'
 import { reached, type ObservedState } from './state.ts'
 
+/** The serial number and expiry of a member's server or peer certificate. */
 export interface CertificateStatus {
   use: 'server' | 'peer'
   /** `file` means the certificate on the host's disk, because the one that the member presents is unknown. */
@@ -16,10 +18,14 @@ export interface CertificateStatus {
   notAfter: string | null
   /** Full days until it expires. Negative if it has expired. */
   daysLeft: number | null
-  /** True if it expires within 30 days, a long one within a year; with `maintain` or a signer, also within a quarter of its lifetime. */
+  /**
+   * True if the certificate expires within 30 days, or within a year if it is long-lived. If the command `maintain` or
+   * an external CA renews certificates, short lifetimes are normal, so it must also be in the last quarter of its life.
+   */
   due: boolean
 }
 
+/** Where the certificates are seen: `observed` has the files of the hosts, and `wire` the results of TLS handshakes. */
 interface CertificateSources {
   cluster: Cluster
   observed: ObservedState
@@ -43,10 +49,12 @@ export function certificatePath({ cluster }: CertificateSources, use: Use): stri
   return layoutOf(cluster)[use === 'server' ? 'serverCert' : 'peerCert']
 }
 
+/** The certificates in the host's file for this use. Empty if the host was not reached. */
 export function installedFor(reading: CertificateSources, host: string, use: Use): Certificate[] {
   return certificatesOnDisk(reading, host, certificatePath(reading, use))
 }
 
+/** When the certificate expires, and whether its renewal is due. */
 export function validity(
   certificate: Certificate,
   reading: CertificateSources,
@@ -62,13 +70,8 @@ export function certificatesOnDisk(
   host: string,
   path: string,
 ): Certificate[] {
-  const text = reached(observed, host)?.files.get(path)?.text
-  if (text === undefined) return []
-  try {
-    return readCertificates(text)
-  } catch {
-    return []
-  }
+  const reachedHost = reached(observed, host)
+  return reachedHost === undefined ? [] : certificatesInHostFile(reachedHost, path)
 }
 
 function certificateStatus(

@@ -4,16 +4,16 @@ import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { copiedFrom, hasRemovedData } from './data/copied-data.ts'
 import { lacksData } from './data/member-data.ts'
-import { isHealthy, mayBeMember, memberList, memberOfNode, nameOf } from './members.ts'
+import { isHealthy, mayBeMember, memberList, memberOfNode, voterName } from './members.ts'
 import { hasPeerConnection } from './network/peer-connections.ts'
 import { reached, reachedHosts, type ObservedState } from './state.ts'
 
 export interface MemberState {
   kind:
     | 'healthy'
-    /** It has its data, but does not serve. */
+    /** The member has its data, but does not serve. */
     | 'down'
-    /** Its host answers, but has no data of its own to start it with. */
+    /** The host answers, but lacks the data that this member needs to start. */
     | 'without data'
     /** It is a learner, or has never started. */
     | 'joining'
@@ -26,25 +26,30 @@ export interface MemberState {
   /** Undefined if etcd does not list it, or returns no list. */
   id?: string | undefined
   isLearner?: boolean | undefined
-  /** No reached member serves. A missing `id` cannot tell that: before 3.5, etcd lists its members without a quorum, too. */
+  /**
+   * No reached member serves. An `id` does not prove the opposite: before 3.5, etcd lists its members even without
+   * quorum.
+   */
   isClusterDown?: boolean
 }
 
 /** `name` is that of a node, or of a member that only etcd lists. */
 export function stateOfMember(cluster: Cluster, name: NodeName, observed: ObservedState): MemberState {
   if (!mayBeMember(cluster, { name }, observed)) {
-    const unlisted = memberList(observed)?.find((member) => nameOf(cluster, observed, member) === name)
+    const unlisted = memberList(observed)?.find((member) => voterName(cluster, observed, member) === name)
     return unlisted === undefined ? { kind: 'absent' } : { kind: 'unreachable', id: unlisted.id }
   }
   const { id, isLearner } = memberOfNode(cluster, name, observed) ?? {}
-  const isClusterDown = !reachedHosts(observed).some(([, on]) => isHealthy(on))
+  const isClusterDown = !reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))
   return { kind: kindOf(cluster, name, observed), id, isLearner, isClusterDown }
 }
 
 function kindOf(cluster: Cluster, name: NodeName, observed: ObservedState): MemberState['kind'] {
-  const [host, entry] = [reached(observed, name), memberOfNode(cluster, name, observed)]
+  const host = reached(observed, name)
+  const entry = memberOfNode(cluster, name, observed)
   if (host === undefined) return mayBeLost(cluster, name, observed) ? 'lost' : 'unreachable'
   if (
+    // Data of a split-off cluster (`apart`), of a removed member or of another member is as useless as none.
     host.apart !== undefined ||
     hasRemovedData(cluster, name, observed) ||
     copiedFrom(cluster, name, observed) !== undefined
@@ -68,11 +73,13 @@ export function hasLostData(cluster: Cluster, name: NodeName, observed: Observed
  * host that only refuses the login still has its member and data, so advice to remove them would do harm.
  */
 export function mayBeLost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
-  const found = observed.hosts.get(name)
-  if (found?.kind !== 'unreachable') return false
-  // At a forwarded port, it is the controller that refuses. If all ports do, the forwarder is down.
+  const hostState = observed.hosts.get(name)
+  if (hostState?.kind !== 'unreachable') return false
+  // If SSH goes through a port that is forwarded from the controller, a dead host appears as a refused connection. If
+  // no host is reached at all, the forwarder is down instead.
   const isForwarded = cluster.nodes.some((node) => node.name === name && isLoopbackHost(node.ssh.host))
-  const isRefused = found.error instanceof DeployError && found.error.code === 'ssh-refused'
-  const isSilent = found.error instanceof HostSilent || (isForwarded && isRefused && reachedHosts(observed).length > 0)
+  const isRefused = hostState.error instanceof DeployError && hostState.error.code === 'ssh-refused'
+  const isSilent =
+    hostState.error instanceof HostSilent || (isForwarded && isRefused && reachedHosts(observed).length > 0)
   return isSilent && !hasPeerConnection(observed, memberOfNode(cluster, name, observed)?.peerUrls ?? [])
 }

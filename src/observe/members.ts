@@ -1,8 +1,8 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
-import { failuresSurvived, type Health, type Voter } from '#etcd/quorum.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { failuresSurvived, type VoterHealth, type Voter } from '#etcd/quorum.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { outsideClientUrls } from '#inventory/network/urls.ts'
@@ -11,8 +11,8 @@ import { matchMembers, type MemberMatch } from './match-members.ts'
 import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState } from './state.ts'
 
 /**
- * The member list that a healthy member returned last, because the list may have changed during the reading. Undefined
- * if no member returned it.
+ * Returns etcd's member list. It may change while the hosts are read, so this takes the latest answer, preferably of a
+ * healthy member. Undefined if no member returned it.
  */
 export function memberList(observed: ObservedState): MemberEntry[] | undefined {
   const hosts = reachedHosts(observed)
@@ -22,7 +22,10 @@ export function memberList(observed: ObservedState): MemberEntry[] | undefined {
   return newest?.[1].etcd?.members
 }
 
-/** The members of etcd's list, each with its node; undefined if no member reports the list. */
+/**
+ * Pairs each member of etcd's list with its node in the inventory. A match is `matched` if it has exactly one node, and
+ * `conflicting` if the inventory is ambiguous. Undefined if no member reports the list.
+ */
 export function matchedMembers(cluster: Cluster, observed: ObservedState): MemberMatch[] | undefined {
   const members = memberList(observed)
   return members && matchMembers(cluster, members, reportedIds(observed))
@@ -69,13 +72,13 @@ export function learners(cluster: Cluster, observed: ObservedState): NodeName[] 
   return matches.filter(({ member }) => member.isLearner).map((match) => nameIn(cluster, matches, match))
 }
 
-/** Without quorum, etcd returns no member list, but each learner reports its own role. */
-export function learnersLeft(observed: ObservedState): number {
+/** Counts the learners by their own status, which also works without quorum, when etcd returns no member list. */
+export function remainingLearners(observed: ObservedState): number {
   return reachedHosts(observed).filter(([, { etcd }]) => etcd?.status?.isLearner === true).length
 }
 
 /** The name that `voters` gives to this member. */
-export function nameOf(cluster: Cluster, observed: ObservedState, { id }: Pick<MemberEntry, 'id'>): string {
+export function voterName(cluster: Cluster, observed: ObservedState, { id }: Pick<MemberEntry, 'id'>): string {
   const matches = matchedMembers(cluster, observed) ?? []
   const match = matches.find(({ member }) => member.id === id)
   return match === undefined ? id : nameIn(cluster, matches, match)
@@ -88,20 +91,20 @@ export function nameOf(cluster: Cluster, observed: ObservedState, { id }: Pick<M
 function nameIn({ nodes }: Cluster, matches: readonly MemberMatch[], match: MemberMatch): string {
   if (match.kind === 'matched') return match.node.name
   const { name, id } = match.member
-  const isAnothers =
+  const isAmbiguous =
     nodes.some((node) => node.name === name) || matches.some(({ member }) => member.id !== id && member.name === name)
-  return name === '' || isAnothers ? id : name
+  return name === '' || isAmbiguous ? id : name
 }
 
-function healthOfMember(cluster: Cluster, match: MemberMatch, observed: ObservedState): Health {
+function healthOfMember(cluster: Cluster, match: MemberMatch, observed: ObservedState): VoterHealth {
   if (match.kind === 'conflicting') return 'unknown'
-  const on = hostOfMember(cluster, match, observed)
-  return on === undefined ? 'unknown' : healthOf(on)
+  const hostState = hostOfMember(cluster, match, observed)
+  return hostState === undefined ? 'unknown' : healthOf(hostState)
 }
 
-function healthWithoutList(cluster: Cluster, name: NodeName, observed: ObservedState): Health {
-  const on = memberHost(cluster, name, observed)
-  return on === undefined ? 'unknown' : healthOf(on)
+function healthWithoutList(cluster: Cluster, name: NodeName, observed: ObservedState): VoterHealth {
+  const hostState = memberHost(cluster, name, observed)
+  return hostState === undefined ? 'unknown' : healthOf(hostState)
 }
 
 /**
@@ -117,32 +120,43 @@ export function memberHost(cluster: Cluster, voter: string, observed: ObservedSt
 
 function hostOfMember(cluster: Cluster, match: MemberMatch, observed: ObservedState): ReachedHost | undefined {
   const { member } = match
-  // A member that is being removed has no node any more, but its host may still be observed.
-  const host = match.kind === 'matched' ? match.node.name : member.name
-  const isNodes = match.kind !== 'matched' && cluster.nodes.some(({ name }) => name === host)
-  const on = isNodes ? undefined : reached(observed, host)
-  if (on === undefined) return undefined
-  const id = on.etcd?.status?.memberId
-  const name = memberNameOn(cluster, on)
-  const isOwn = id === undefined ? name === undefined || [host, member.name].includes(name) : id === member.id
-  return isOwn ? on : undefined
+  // A member that is being removed has no node any more, but its host may still be observed under the member's name. If
+  // a node has that name, though, the host is that node's.
+  const hostName = match.kind === 'matched' ? match.node.name : member.name
+  const isHostOfOtherNode = match.kind !== 'matched' && cluster.nodes.some(({ name }) => name === hostName)
+  const hostState = isHostOfOtherNode ? undefined : reached(observed, hostName)
+  if (hostState === undefined) return undefined
+  const id = hostState.etcd?.status?.memberId
+  const name = memberNameOn(cluster, hostState)
+  // Compare the IDs if the host's member answers, and otherwise the names.
+  const isSameMember =
+    id === undefined ? name === undefined || [hostName, member.name].includes(name) : id === member.id
+  return isSameMember ? hostState : undefined
 }
 
-/** Without a member list, a process belongs to one node only, even if SSH for several nodes leads to its host. */
+/**
+ * Returns a node's host if there is no member list. By mistake, SSH for several nodes may lead to the same host, and
+ * its member must not count twice. So this returns undefined if the member there belongs to another node.
+ */
 function hostWithoutList(cluster: Cluster, name: NodeName, observed: ObservedState): ReachedHost | undefined {
-  const on = reached(observed, name)
-  if (on === undefined) return undefined
-  const [id, own] = [on.etcd?.status?.memberId, memberNameOn(cluster, on)]
+  const hostState = reached(observed, name)
+  if (hostState === undefined) return undefined
+  const id = hostState.etcd?.status?.memberId
+  const memberName = memberNameOn(cluster, hostState)
   const others = cluster.nodes.filter((node) => node.name !== name)
-  const isAnothers = others.some((node) => {
-    if (node.name === own) return true
+  // If two nodes lead to the same member, it belongs only to the node whose name it has.
+  const belongsToOtherNode = others.some((node) => {
+    if (node.name === memberName) return true
     const other = reached(observed, node.name)
     if (other === undefined) return false
-    const theirs = memberNameOn(cluster, other)
-    const isSame = id === undefined ? own !== undefined && theirs === own : other.etcd?.status?.memberId === id
-    return isSame && (own !== name || theirs === node.name)
+    const otherMemberName = memberNameOn(cluster, other)
+    const isSameMember =
+      id === undefined
+        ? memberName !== undefined && otherMemberName === memberName
+        : other.etcd?.status?.memberId === id
+    return isSameMember && (memberName !== name || otherMemberName === node.name)
   })
-  return isAnothers ? undefined : on
+  return belongsToOtherNode ? undefined : hostState
 }
 
 /** The name of the member that runs on a host or would start there. */
@@ -152,15 +166,18 @@ export function memberNameOn(cluster: Cluster, { process, files }: ReachedHost):
 
 /** Whether the host of this node is set up for its member. Then the member is no longer at any earlier address. */
 export function isOnOwnHost(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
-  const on = reached(observed, name)
-  return on !== undefined && memberNameOn(cluster, on) === name
+  const hostState = reached(observed, name)
+  return hostState !== undefined && memberNameOn(cluster, hostState) === name
 }
 
 /** Returns `down` only if that is certain: no process, not ready yet, or the member reports no leader. */
-function healthOf(on: ReachedHost): Health {
-  if (isHealthy(on)) return 'healthy'
-  if (on.apart !== undefined) return 'down'
-  return on.process === undefined || on.unit.active !== 'active' || isLeaderless(on) ? 'down' : 'unknown'
+function healthOf(hostState: ReachedHost): VoterHealth {
+  if (isHealthy(hostState)) return 'healthy'
+  // A member that has split off into a separate cluster has no vote in this one.
+  if (hostState.apart !== undefined) return 'down'
+  return hostState.process === undefined || hostState.unit.active !== 'active' || isLeaderless(hostState)
+    ? 'down'
+    : 'unknown'
 }
 
 export function isHealthy(host: ReachedHost | undefined): boolean {
@@ -168,14 +185,14 @@ export function isHealthy(host: ReachedHost | undefined): boolean {
 }
 
 /** The member answers, and knows no leader. */
-export function isLeaderless(on: ReachedHost | undefined): boolean {
-  const { status, lacksLeader = false } = on?.etcd ?? {}
+export function isLeaderless(hostState: ReachedHost | undefined): boolean {
+  const { status, lacksLeader = false } = hostState?.etcd ?? {}
   return status === undefined ? lacksLeader : status.leader === undefined
 }
 
-/** The same, or the member has started without a quorum: then it answers nothing. */
-export function waitsForPeers(on: ReachedHost | undefined): boolean {
-  return isLeaderless(on) || (on?.unit.active === 'activating' && on.unit.sub === 'start')
+/** Whether the member has no leader, or is still starting. A member that starts without quorum answers no request. */
+export function waitsForPeers(hostState: ReachedHost | undefined): boolean {
+  return isLeaderless(hostState) || (hostState?.unit.active === 'activating' && hostState.unit.sub === 'start')
 }
 
 export function isLeader(host: Pick<ReachedHost, 'etcd'>): boolean {
@@ -184,33 +201,36 @@ export function isLeader(host: Pick<ReachedHost, 'etcd'>): boolean {
 }
 
 /** The order in which members are stopped: unhealthy ones first, the leader last. */
-export function turnOf(host: ReachedHost): number {
+export function stopOrderOf(host: ReachedHost): number {
   if (!isHealthy(host)) return 0
   return isLeader(host) ? 2 : 1
 }
 
 /**
- * Returns the healthy voters for hand-over.sh, first the one that has applied most.
- * Each is a word `ID=ADDRESS:PORT`, or `ID` if its peer address is unknown. `leader` is the current leader's host or member ID.
+ * Returns the healthy voters that may take over from the leader, as the argument of hand-over.sh. The one that has
+ * applied most of the log comes first. Each is a word `ID=ADDRESS:PORT`, or `ID` if its peer address is unknown.
+ * `leader` is the current leader's host or member ID.
  */
 export function successorsOf(observed: ObservedState, leader: NodeName): string | undefined {
-  const own = reached(observed, leader)?.etcd?.status?.memberId
-  const others = reachedHosts(observed).flatMap(([name, { etcd }]) => {
+  const leaderId = reached(observed, leader)?.etcd?.status?.memberId
+  const candidates = reachedHosts(observed).flatMap(([name, { etcd }]) => {
     const status = etcd?.healthy === true ? etcd.status : undefined
-    const isLeaders = name === leader || status?.memberId === leader || status?.memberId === own
-    return status === undefined || isLeaders || status.isLearner ? [] : [{ ...status, name }]
+    const isCurrentLeader = name === leader || status?.memberId === leader || status?.memberId === leaderId
+    return status === undefined || isCurrentLeader || status.isLearner ? [] : [{ ...status, name }]
   })
-  // A member that the new leader does not reach would stop serving.
+  // Keep only the candidates with the fewest failed connections to and from the others: a member that the new leader
+  // does not reach would stop serving. `peerPorts` has the results of a host's test connections to the peer ports.
   const fails = (from: NodeName, to: NodeName): boolean =>
     (reached(observed, from)?.peerPorts?.get(to) ?? 'open') !== 'open'
-  const cuts = (one: NodeName): number => others.filter(({ name }) => fails(one, name) || fails(name, one)).length
-  const fewestCuts = Math.min(...others.map(({ name }) => cuts(name)))
-  const words = others
-    .filter(({ name }) => cuts(name) === fewestCuts)
+  const failedLinkCount = (one: NodeName): number =>
+    candidates.filter(({ name }) => fails(one, name) || fails(name, one)).length
+  const fewestFailedLinks = Math.min(...candidates.map(({ name }) => failedLinkCount(name)))
+  const words = candidates
+    .filter(({ name }) => failedLinkCount(name) === fewestFailedLinks)
     .toSorted((a, b) => Number(appliedBy(b) - appliedBy(a)))
     .map(({ memberId }) => {
-      const place = placeIn(memberList(observed)?.find(({ id }) => id === memberId)?.peerUrls[0] ?? '')
-      return place === undefined ? memberId : `${memberId}=${placeText(place)}`
+      const peerAddress = socketAddressIn(memberList(observed)?.find(({ id }) => id === memberId)?.peerUrls[0] ?? '')
+      return peerAddress === undefined ? memberId : `${memberId}=${socketAddressText(peerAddress)}`
     })
   return words.join(' ') || undefined
 }
@@ -219,7 +239,10 @@ function appliedBy({ raftAppliedIndex, raftIndex }: EndpointStatus): bigint {
   return raftAppliedIndex ?? raftIndex
 }
 
-/** The arguments of read-member-arguments.sh. */
+/**
+ * The arguments of read-member-arguments.sh: the seconds that the member may need to start, the directory of its
+ * previous files for a rollback, the client URLs of the other members, and what etcdctl needs to reach this one.
+ */
 export function memberArguments(cluster: Cluster, node: Node): string[] {
   const deadline = String(Math.ceil(node.timeouts.startMs / 1000))
   const others = cluster.nodes
@@ -233,7 +256,7 @@ export function hasQuorum(cluster: Cluster, observed: ObservedState): boolean {
 }
 
 /** Predicts the state after a change of etcd's member list: every member that returned the list returns the new one. */
-export function withMembers(
+export function withMemberList(
   observed: ObservedState,
   change: (members: readonly MemberEntry[]) => MemberEntry[],
 ): ObservedState {
@@ -248,13 +271,15 @@ export function withMembers(
 
 /** Predicts the state after a change of a member's peer URL. */
 export function withPeerUrl(observed: ObservedState, id: string, url: string): ObservedState {
-  return withMembers(observed, (members) =>
+  return withMemberList(observed, (members) =>
     members.map((each) => (each.id === id ? { ...each, peerUrls: [url] } : each)),
   )
 }
 
-/** Whether etcd's list lacks this member. Its own answer does not count, as it may be outdated. */
+/** Whether etcd's list lacks this member. The member's own answer does not count, as it may be outdated. */
 export function isRemoved(id: string, observed: ObservedState): boolean {
-  const others = [...observed.hosts].filter(([, on]) => on.kind !== 'reached' || on.etcd?.status?.memberId !== id)
+  const others = [...observed.hosts].filter(
+    ([, hostState]) => hostState.kind !== 'reached' || hostState.etcd?.status?.memberId !== id,
+  )
   return memberList({ hosts: new Map(others) })?.every((member) => member.id !== id) === true
 }

@@ -10,12 +10,17 @@ import { isVacant } from './vacant-hosts.ts'
  */
 export function newNodes(cluster: Cluster, observed: ObservedState): Node[] {
   return cluster.nodes.filter((node) => {
-    const on = reached(observed, node.name)
-    return on !== undefined && isVacant(clusterOn(cluster, node), on) && !mayBeMember(cluster, node, observed)
+    const hostState = reached(observed, node.name)
+    return (
+      hostState !== undefined && isVacant(clusterOn(cluster, node), hostState) && !mayBeMember(cluster, node, observed)
+    )
   })
 }
 
-/** Without the hosts of other nodes: what an earlier member has left there must not affect the members. */
+/**
+ * Limits the observed state to the hosts of these nodes. Files that an earlier member has left on another host must not
+ * affect the members.
+ */
 export function hostsOf({ nodes }: Pick<Cluster, 'nodes'>, observed: ObservedState): ObservedState {
   return { hosts: new Map([...observed.hosts].filter(([host]) => nodes.some(({ name }) => name === host))) }
 }

@@ -1,26 +1,30 @@
 import { addressIn } from './clients/address.ts'
 
-export interface Place {
+export interface SocketAddress {
   address: string
   port: number
 }
 
-export interface Socket {
+/** One TCP connection of a host, as `ss` lists it. */
+export interface TcpSocket {
   id: string
-  local: Place
-  remote: Place
+  local: SocketAddress
+  remote: SocketAddress
   isOpen: boolean
+  /** The column Send-Q: the bytes that the other end has not acknowledged. */
   queuedBytes: number
   /** Needs `ss -p`. */
   program: string | undefined
+  /** The line of statistics that `ss -i` adds, such as `bytes_received:517`, or ''. */
   details: string
 }
 
 /** Parses `ss -tin`, which prints the details on a second line, and no state if it lists only established connections. */
-export function socketsIn(lines: readonly string[]): Socket[] {
+export function parseTcpSockets(lines: readonly string[]): TcpSocket[] {
   return lines.flatMap((line, index) => {
     const [, state = 'ESTAB', queued, from = '', to = '', program] = columns.exec(line) ?? []
-    const [local, remote] = [placeIn(from), placeIn(to)]
+    const local = placeIn(from)
+    const remote = placeIn(to)
     if (local === undefined || remote === undefined) return []
     const next = lines[index + 1] ?? ''
     const ends = { id: connectionId(local, remote), local, remote }
@@ -34,13 +38,13 @@ export function socketsIn(lines: readonly string[]): Socket[] {
   })
 }
 
-export function connectionId(from: Place, to: Place): string {
+export function connectionId(from: SocketAddress, to: SocketAddress): string {
   return `${from.address} ${from.port} ${to.address} ${to.port}`
 }
 
 const columns = /^(?:([A-Z]\S*)\s+)?\d+\s+(\d+)\s+(\S+)\s+(\S+)(?:\s+users:\(\("([^"]*))?/
 
-function placeIn(text: string): Place | undefined {
+function placeIn(text: string): SocketAddress | undefined {
   const address = addressIn(text)
   return address === undefined ? undefined : { address, port: Number(text.split(':').at(-1)) || 0 }
 }

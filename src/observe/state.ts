@@ -1,11 +1,11 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
-import type { FoundMember } from '#etcd/found-member.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
 import type { LogIds } from '#etcd/log-ids.ts'
 import type { Architecture, NodeName } from '#inventory/model.ts'
 import type { ObservedLogin } from './parse/login.ts'
 
-/** The observed state: one record for each host, and the cluster as the reachable members report it. */
+/** The observed state: all that the probes, the scripts that read a host, have found on the hosts of the inventory. */
 export interface ObservedState {
   hosts: ReadonlyMap<NodeName, ObservedHost>
 }
@@ -17,18 +17,21 @@ export interface UnreachableHost {
   error: Error
 }
 
+/** All that is known of a host that has answered: its system, our service and files, and its member. */
 export interface ReachedHost {
   kind: 'reached'
-  /** The program that records the whole SSH session. */
+  /** The name of the program that records whole SSH sessions on this host, if there is one. */
   recorder?: string | undefined
   clock: ObservedClock
   kernel: string
   /** The output of `uname -m`; `architecture` is etcd's name for it. */
   machine: string
   architecture: Architecture | undefined
+  /** The version of systemd, or 0 if it does not answer. */
   systemd: number
   hostNames: string[]
   addresses: ObservedAddress[]
+  /** Which accounts of the service exist. */
   accounts: { user: boolean; group: boolean; adminGroup: boolean }
   unit: ObservedUnit
   added: AddedToService
@@ -36,22 +39,28 @@ export interface ReachedHost {
   packages?: readonly { name: string; status: string }[]
   hasKubeadm?: true
   process: ObservedProcess | undefined
-  /** The member runs as another tool has set it up, and `process` describes it. */
-  found?: FoundMember | undefined
-  /** This run has returned the member to its previous tool. */
+  /** Set if another tool has set up the member, and still runs it. `process` then describes that member's process. */
+  found?: UnmanagedMember | undefined
+  /** `adopt --revert` has handed the member back to the tool that ran it before, in this run. */
   isReturned?: true
   files: ReadonlyMap<string, ObservedFile>
-  /** Entries of the data directory, of a separate WAL directory, and of the directory for settings. */
+  /**
+   * Entries of the data directory. The next two are those of a separate WAL directory and of the directory for
+   * settings.
+   */
   dataEntries: string[]
   walEntries: string[]
   configEntries: string[]
-  /** The member's directories exist, but its log files are missing. */
+  /** The member's directories exist, but the files of its write-ahead log are missing. */
   hasNoLog?: boolean | undefined
-  /** The IDs in the log of the data directory. Not read if the member is ready, as it reports them itself. */
+  /** The member and cluster IDs in the write-ahead log. Not read if the member is ready, as it reports them itself. */
   logIds?: LogIds | undefined
-  /** The member list in the database. Read only around a stopped member: see `readStoredLists`. */
+  /** The member list in the database. Read only if some member is stopped: see `readStoredLists`. */
   storedList?: StoredList | undefined
-  /** Another unit file that uses our settings. Read only while our service has no process. */
+  /**
+   * A unit file with another name than our service's that uses our settings. Read only while our service has no
+   * process.
+   */
   formerUnit?: string | undefined
   /** The file systems of the data and WAL directories, by directory. */
   space: ReadonlyMap<string, { freeKiB: number; fileSystem: string; freeInodes?: number }>
@@ -66,18 +75,24 @@ export interface ReachedHost {
   listening: ObservedSocket[]
   /** Other processes that are called etcd or use our data directory. Read only while our service has no process. */
   others: OtherEtcd[]
-  /** The output of `ss` about our ports, if the host has `ss`. */
+  /** The output of `ss` about the processes that hold our ports, if the host has `ss`. */
   holders: string
-  formed: ObservedFormedMarker | undefined
+  /** The record that a cluster was bootstrapped on this host. */
+  formed: ObservedBootstrapMarker | undefined
+  /** The host's record of an unfinished command that can be resumed. */
   operation: OperationRecord | undefined
+  /** The member's answers to etcdctl. Undefined if it does not run. */
   etcd: ObservedEtcd | undefined
-  /** Its data belongs to another cluster than that of the others. This has the member's answers, which `etcd` hides. */
+  /**
+   * Set if the member's data belongs to another cluster than that of the other hosts. It holds the member's real
+   * answers, while `etcd` reports no answer.
+   */
   apart?: { etcd: ObservedEtcd | undefined } | undefined
   /** The size of the database of a stopped member, as it counts for the quota. */
   storedBytes?: number | undefined
   /**
-   * The first top-level keys of the v2 API. `isServed` is true if the member has listed them, and false if they were
-   * found in its files.
+   * Some of the top-level keys in etcd's v2 store. `isServed` is true if the member has listed them, and false if they
+   * were found in its files.
    */
   v2?: { keys: readonly string[]; isServed: boolean } | undefined
   /** The units that `service.dropIn` requires, but that systemd cannot load, with the reason. */
@@ -86,15 +101,15 @@ export interface ReachedHost {
   answers?: ReadonlyMap<string, Answer>
   /** Whether this host reaches the peer ports of the others. Empty if not checked. */
   peers: ReadonlyMap<NodeName, PeerReached>
-  /** The same for the quorum check, which also needs to know of a refused connection. */
-  peerPorts?: ReadonlyMap<NodeName, PeerPort>
+  /** Like `peers`, for the quorum check, which must also distinguish a refused connection. */
+  peerPorts?: ReadonlyMap<NodeName, ObservedPeerPort>
   /** The addresses that this host finds for nodes whose peer address is a name. */
   peerAddresses?: ReadonlyMap<NodeName, string>
   /** The host's own firewall. Absent if not checked. */
   firewall?: ObservedFirewall | undefined
 }
 
-/** Member IDs. */
+/** The member list that a member has stored in its database, as member IDs. */
 export interface StoredList {
   voters: readonly string[]
   /** etcd rejects every message of these members, which then exit. */
@@ -115,7 +130,7 @@ export interface Answer {
  */
 export type PeerReached = 'open' | 'blocked' | 'rejected' | 'unroutable' | 'unresolved'
 
-export type PeerPort = PeerReached | 'refused'
+export type ObservedPeerPort = PeerReached | 'refused'
 
 export type ObservedFirewall =
   | { kind: 'none' | 'ufw' | 'iptables' }
@@ -162,6 +177,7 @@ export interface ObservedUnit {
   loaded: boolean
   /** An administrator has masked it, so that it cannot start. */
   isMasked?: boolean
+  /** systemd's FragmentPath. The next three are its ActiveState, SubState and Result. */
   fragment: string
   active: string
   sub: string
@@ -193,7 +209,10 @@ export interface ObservedProcess {
   /** Seconds since its start. */
   upS: number
   environment: Readonly<Record<string, string>>
-  /** The process still has its database or its log open, but the file was deleted: the data ends with the process. */
+  /**
+   * The process still has its database or its log open, but the file was deleted: the data is lost when the process
+   * exits.
+   */
   dataIsDeleted?: true
 }
 
@@ -205,31 +224,34 @@ export interface ObservedFile {
   size: number
   modifiedS: number
   sha256?: string
-  /** For the CRL, in base64. */
+  /** The content, if it was read. That of a revocation list is in base64. */
   text?: string
 }
 
-/** The record of the cluster that the host keeps outside the data directory. */
-export interface ObservedFormedMarker {
+/** The file that marks a host as part of a bootstrapped cluster. It is outside the data directory. */
+export interface ObservedBootstrapMarker {
   cluster: string
   clusterId: string
   token: string
   formedAt: string
 }
 
+/** What a running member has answered to etcdctl. */
 export interface ObservedEtcd {
   /** A linearizable read succeeded, so this member has quorum and has applied all that the leader had committed. */
   healthy: boolean
-  /** The quorum has confirmed that read, but the probe could not log in to get its result. */
+  /** The quorum has confirmed the linearizable read, but the probe could not log in to get its result. */
   wantsUser?: boolean
   login?: ObservedLogin
   /** The member has reported that it has no leader, although its status needs a login. See `isLeaderless`. */
   lacksLeader?: boolean
   /** Established connections to the peers' ports, as in /proc/net/tcp: `LOCAL REMOTE 01`. Absent if not read. */
   peerConnections?: readonly string[]
-  /** Only a read without quorum succeeded, as on a learner or on a member without leader. */
+  /**
+   * The member answers serializable reads, but no linearizable ones, as a learner or a member without a leader does.
+   */
   answers?: boolean
-  /** The member answers, but rejects even reads without quorum. */
+  /** The member answers, but rejects even serializable reads. */
   refusesReads?: boolean
   /** The member runs 3.3, whose status has no alarms, and the request for them has failed. */
   hidesAlarms?: boolean
@@ -240,9 +262,10 @@ export interface ObservedEtcd {
   trouble: string
 }
 
+/** The state of a host, or undefined if it could not be read. */
 export function reached(observed: ObservedState, host: NodeName): ReachedHost | undefined {
-  const found = observed.hosts.get(host)
-  return found?.kind === 'reached' ? found : undefined
+  const hostState = observed.hosts.get(host)
+  return hostState?.kind === 'reached' ? hostState : undefined
 }
 
 /** The reached hosts, by the names of their nodes. */
@@ -261,6 +284,7 @@ export function withHost(
   return { ...observed, hosts: new Map(observed.hosts).set(host, { ...before, ...change(before) }) }
 }
 
+/** Returns the host's files with these ones added or replaced. `undefined` deletes a file. */
 export function withFiles(
   host: ReachedHost,
   files: Iterable<[string, ObservedFile | undefined]>,

@@ -1,6 +1,6 @@
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { parseJson, values as is } from './parse/values.ts'
+import { parseJson, hostValueSchemas as is } from './parse/values.ts'
 import type { ReachedHost } from './state.ts'
 
 /** The last time that `adopt --convert` has rebuilt `pki/` from the hosts. */
@@ -10,8 +10,8 @@ export interface TakenBack {
   by: string
 }
 
-export function readTakenBack(cluster: Cluster, on: ReachedHost): TakenBack | undefined {
-  return parseJson(takenBack, on.files.get(layoutOf(cluster).takenBack)?.text ?? '')
+export function readTakenBack(cluster: Cluster, hostState: ReachedHost): TakenBack | undefined {
+  return parseJson(takenBack, hostState.files.get(layoutOf(cluster).takenBack)?.text ?? '')
 }
 
 const takenBack = is.object({ at: is.time, by: is.controller.catch('an administrator') })

@@ -4,7 +4,7 @@ import { InventoryMistake } from '#inventory/mistake.ts'
 import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from './data/member-data.ts'
-import { placeOf } from './identity.ts'
+import { nodeKeyLocation } from './identity.ts'
 import { isAt } from './match-members.ts'
 import { matchedMembers } from './members.ts'
 import { reached, type ObservedState, type ReachedHost } from './state.ts'
@@ -21,23 +21,25 @@ export interface VacantHost {
 export function vacantHosts(cluster: Cluster, observed: ObservedState): VacantHost[] {
   return (matchedMembers(cluster, observed) ?? []).flatMap((match) => {
     if (match.kind !== 'matched' || isAt(cluster, match.node, match.member)) return []
-    const on = reached(observed, match.node.name)
-    return on !== undefined && isVacant(clusterOn(cluster, match.node), on)
+    const hostState = reached(observed, match.node.name)
+    return hostState !== undefined && isVacant(clusterOn(cluster, match.node), hostState)
       ? [{ node: match.node, member: match.member }]
       : []
   })
 }
 
-export function isVacant(cluster: HostCluster, on: ReachedHost): boolean {
-  return on.process === undefined && !hasMemberData(cluster, on) && !on.dataEntries.includes('member')
+export function isVacant(cluster: HostCluster, hostState: ReachedHost): boolean {
+  return (
+    hostState.process === undefined && !hasMemberData(cluster, hostState) && !hostState.dataEntries.includes('member')
+  )
 }
 
-/** `otherwise`: what to do if the address is right. */
+/** `otherwise` is the advice for the case that the address in the inventory is correct. */
 export function vacantHostProblem(cluster: Cluster, { node, member }: VacantHost, otherwise: string): Problem {
   const { name } = node
   return {
     error: new InventoryMistake({
-      place: placeOf(cluster, node),
+      place: nodeKeyLocation(cluster, node),
       code: 'host-without-data',
       message: `the host that answers has no data of ${name}: etcd has this member at ${member.peerUrls.join(', ')}`,
       host: name,

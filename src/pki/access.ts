@@ -7,17 +7,20 @@ import { refusedError, type ErrorFacts } from '#base/errors.ts'
 import { quoteIfNeeded } from '#base/quote.ts'
 import { hasCode } from './publish.ts'
 
-/** Refuses if other users could read, change or have created the key directory `root` or anything below `cluster`. */
+/**
+ * Refuses if other users could read, change or have created the key directory `root`, or anything in the directory
+ * `cluster` below it.
+ */
 export function refuseUnsafe(root: string, cluster: string): void {
   // Check the root first: if it belongs to another user, the entries below may not be visible.
-  const problem = problemOf(root, root) ?? problemBelow(cluster, root)
+  const problem = readAccessProblem(root, root) ?? problemBelow(cluster, root)
   if (problem) throw refusedError(problem)
 }
 
 function problemBelow(path: string, root: string): ErrorFacts | undefined {
-  const problem = problemOf(path, root)
+  const problem = readAccessProblem(path, root)
   if (problem) return problem
-  for (const entry of unlessGone(() => readdirSync(path), 'ENOENT', 'ENOTDIR') ?? []) {
+  for (const entry of ignoringCodes(() => readdirSync(path), 'ENOENT', 'ENOTDIR') ?? []) {
     // The Finder of macOS leaves this file, open to all, in each directory that it shows. It has no key in it.
     if (entry === '.DS_Store') continue
     const below = problemBelow(join(path, entry), root)
@@ -26,9 +29,9 @@ function problemBelow(path: string, root: string): ErrorFacts | undefined {
   return undefined
 }
 
-function problemOf(path: string, root: string): ErrorFacts | undefined {
-  // It was deleted after it was listed: a temporary directory of another run.
-  const stats = unlessGone(() => lstatSync(path), 'ENOENT')
+function readAccessProblem(path: string, root: string): ErrorFacts | undefined {
+  // The path may have been deleted since it was listed, like a temporary directory of another run.
+  const stats = ignoringCodes(() => lstatSync(path), 'ENOENT')
   if (stats === undefined) return undefined
   if (stats.isSymbolicLink()) {
     const next = `replace the link with the directory itself, or set the directory's real path in the inventory: tls: { pki: { dir: '…' } }`
@@ -66,11 +69,14 @@ function adviceFor(root: string, command: string): string[] {
   ]
 }
 
-/** Tries it with an empty file, as the answer depends on the mount options too. Returns true if that is not possible. */
+/**
+ * Whether this file system keeps a file private. It tries with an empty file, as the mount options matter too, and
+ * returns true if it cannot try.
+ */
 function keepsPermissions(folder: string): boolean {
   const probe = join(folder, `.probe-${randomBytes(6).toString('hex')}`)
   try {
-    createFile({ path: probe, content: '', mode: 0o600 })
+    createFile({ path: probe, content: '', publicMode: 0o600 })
     const { mode, uid } = lstatSync(probe)
     removePath(probe)
     return (mode & 0o077) === 0 && uid === process.geteuid?.()
@@ -79,7 +85,8 @@ function keepsPermissions(folder: string): boolean {
   }
 }
 
-function unlessGone<T>(read: () => T, ...codes: string[]): T | undefined {
+/** Returns undefined if `read` fails with one of these error codes. */
+function ignoringCodes<T>(read: () => T, ...codes: string[]): T | undefined {
   try {
     return read()
   } catch (error) {

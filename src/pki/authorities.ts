@@ -6,16 +6,20 @@ import type { Authority } from './state.ts'
 export const leafKinds: readonly LeafKind[] = ['server', 'peer', 'client']
 
 /**
- * Returns the CA of a generation that signs this kind of certificate. Without a kind, it returns the main CA, which
- * signs the revocation list.
+ * Returns the CA of a generation that signs this kind of certificate. Each CA rotation begins a generation, which has
+ * one main CA and may have further ones for some kinds. Without a kind, it returns the main CA, which signs the
+ * revocation list.
  */
 export function authorityFor<T extends Authority>(
   all: readonly T[],
   generation: number,
   kind?: LeafKind,
 ): T | undefined {
-  const own = all.filter((ca) => ca.generation === generation)
-  return own.find(({ kinds }) => kind !== undefined && kinds?.includes(kind)) ?? own.find(({ kinds }) => !kinds)
+  const ofGeneration = all.filter((ca) => ca.generation === generation)
+  return (
+    ofGeneration.find(({ kinds }) => kind !== undefined && kinds?.includes(kind)) ??
+    ofGeneration.find(({ kinds }) => !kinds)
+  )
 }
 
 /** The kinds of certificates that this CA signs. */
@@ -28,13 +32,19 @@ export function hasPeerCa(all: readonly Authority[], generation: number): boolea
   return authorityFor(all, generation, 'peer') !== authorityFor(all, generation, 'client')
 }
 
-/** If a signer signs all certificates, our own CA signs only the revocation list, and is named accordingly. */
+/**
+ * If an external signer signs all certificates, our own CA signs only the revocation list, and is named accordingly.
+ * `signed` lists the kinds that the signer signs.
+ */
 export function ownCaTitle(signed: readonly LeafKind[] | undefined): Pick<CaRequest, 'title'> {
   return signed?.includes('client') === true ? { title: 'etcd revocation list' } : {}
 }
 
-/** Whether both are the same CA of the same generation, perhaps with another certificate. */
-export function hasSamePlace(one: Omit<Authority, 'revision'>, other: Omit<Authority, 'revision'>): boolean {
+/**
+ * Whether both entries stand for the same CA: the same generation, and the same kinds to sign. Their certificates may
+ * differ, as after a renewal.
+ */
+export function hasSameLocation(one: Omit<Authority, 'revision'>, other: Omit<Authority, 'revision'>): boolean {
   return one.generation === other.generation && one.kinds?.join() === other.kinds?.join()
 }
 

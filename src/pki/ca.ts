@@ -3,7 +3,7 @@ import { createPublicKey } from 'node:crypto'
 import type { Secret } from '#base/secret.ts'
 import type { Subject } from '#inventory/model.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
-import { library, nameOf, randomSerial, signing, wholeSeconds } from './encoding/x509.ts'
+import { library, x509Name, randomSerial, signing, wholeSeconds } from './encoding/x509.ts'
 import { keyPem, makeKey, type KeyAlgorithm } from './keys.ts'
 
 /** A certificate with its private key (PKCS#8, PEM). */
@@ -32,8 +32,8 @@ export async function makeCa(request: CaRequest): Promise<KeyPair> {
   const notBefore = wholeSeconds(request.notBefore)
   const notAfter = new Date(notBefore)
   notAfter.setUTCFullYear(notBefore.getUTCFullYear() + request.years)
-  const name = nameOf(x509, { ...request.subject, cn: `${title} ${cluster} ${generation}` })
-  const made = await x509.X509CertificateGenerator.create({
+  const name = x509Name(x509, { ...request.subject, cn: `${title} ${cluster} ${generation}` })
+  const generated = await x509.X509CertificateGenerator.create({
     serialNumber: randomSerial(),
     subject: name,
     issuer: name,
@@ -47,5 +47,5 @@ export async function makeCa(request: CaRequest): Promise<KeyPair> {
     ],
     ...(await signing(key)),
   })
-  return { certificate: readCertificate(new Uint8Array(made.rawData)), key: keyPem(key) }
+  return { certificate: readCertificate(new Uint8Array(generated.rawData)), key: keyPem(key) }
 }

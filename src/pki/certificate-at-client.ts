@@ -1,23 +1,25 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { removePath, writeFiles } from '#base/durable-files.ts'
-import { newestOf } from './client-files.ts'
+import { removePath } from '#base/durable-files.ts'
+import { newestClientLeaf } from './client-files.ts'
+import { writeInPki } from './files.ts'
 import type { PkiStore, StoredLeaf } from './store.ts'
 
 /**
- * Returns the certificate that a client without `deliver` is taken to have. After a renewal in `pki/`, this is the
- * previous one, until the user exports the new one or revokes the previous one.
+ * Returns the certificate that a client is taken to have if the user copies its files by hand (it has no `deliver` in
+ * the inventory). After a renewal in `pki/`, this is the previous one, until the user exports the new one or revokes
+ * the previous one.
  */
 export function certificateAtClient(store: PkiStore, name: string): StoredLeaf | undefined {
-  return kept(store, name) ?? newestOf(store, name)
+  return recordedAtClient(store, name) ?? newestClientLeaf(store, name)
 }
 
 /** Records that the client still has `previous`, unless it has an even older certificate. Returns the one it has. */
-export function keepHandedOut(store: PkiStore, previous: StoredLeaf): StoredLeaf {
-  const older = kept(store, previous.name)
+export function recordCertificateAtClient(store: PkiStore, previous: StoredLeaf): StoredLeaf {
+  const older = recordedAtClient(store, previous.name)
   if (older !== undefined) return older
-  writeFiles([{ path: pathOf(store, previous.name), content: `${previous.serial}\n`, mode: 0o600 }])
+  writeInPki(store.folder, [{ path: pathOf(store, previous.name), content: `${previous.serial}\n` }])
   return previous
 }
 
@@ -30,7 +32,8 @@ export function noteExported(store: PkiStore, name: string): void {
   }
 }
 
-function kept(store: PkiStore, name: string): StoredLeaf | undefined {
+/** The previous certificate that the client is recorded to have, unless it is revoked or its CA is not trusted. */
+function recordedAtClient(store: PkiStore, name: string): StoredLeaf | undefined {
   const serial = serialIn(pathOf(store, name))
   const leaf = store.issued.find((each) => each.serial === serial)
   const isUsable = leaf !== undefined && store.trusted.includes(leaf.ca) && !store.isRevoked(leaf.serial)

@@ -7,7 +7,7 @@ import { subjectOf, type DistinguishedName } from './encoding/distinguished-name
 import { keyAlgorithm, readKey } from './keys.ts'
 import { ipOf, type Sans } from './sans.ts'
 
-/** The properties of a certificate, also of a foreign one. */
+/** A parsed certificate, whoever has issued it. `Sans` adds its DNS names and IP addresses. */
 export interface Certificate extends Sans {
   pem: string
   /** On one line, in the certificate's order: `O=Example, CN=etcd CA prod 1`. */
@@ -21,13 +21,13 @@ export interface Certificate extends Sans {
   notAfter: Date
   /** SHA-256 of the DER: upper-case hex with colons, as openssl prints it. */
   fingerprint: string
-  /** `ecdsa-p256`, `rsa-2048`, …; for other keys their own name. */
+  /** The type of its key: `ecdsa-p256`, `rsa-2048`, …, or the name of another algorithm. */
   key: string
   isCa: boolean
   /** Subject and authority key identifier, lower-case hex. */
   keyId?: string
   authorityKeyId?: string
-  /** Extended key usages; none: usable for anything. */
+  /** The extended key usages. If there are none, it is usable for anything. */
   usages: string[]
 }
 
@@ -37,20 +37,20 @@ export type { DistinguishedName } from './encoding/distinguished-name.ts'
 export function readCertificate(source: string | Uint8Array): Certificate {
   const x509 = parse(source)
   const extensions = extensionsOf(x509.raw)
-  const names = sequenceIn(extensions.get(oid.subjectAltName))
+  const altNames = sequenceIn(extensions.get(oid.subjectAltName))
   const keyId = hexOf(elements(extensions.get(oid.subjectKeyId))[0])
-  const authority = sequenceIn(extensions.get(oid.authorityKeyId))
-  const authorityKeyId = hexOf(authority.find((element) => element.tag === tag.keyIdentifier))
+  const authorityKeyFields = sequenceIn(extensions.get(oid.authorityKeyId))
+  const authorityKeyId = hexOf(authorityKeyFields.find((element) => element.tag === tag.keyIdentifier))
   return {
     pem: x509.toString(),
     subject: oneLine(x509.subject),
     issuer: oneLine(x509.issuer),
     name: subjectOf(x509.raw),
     serial: canonicalSerial(x509.serialNumber),
-    dnsNames: names
+    dnsNames: altNames
       .filter((name) => name.tag === tag.dnsName)
       .map((name) => Buffer.from(name.content).toString('latin1')),
-    ipAddresses: names.filter((name) => name.tag === tag.ipAddress).map((name) => ipOf(name.content)),
+    ipAddresses: altNames.filter((name) => name.tag === tag.ipAddress).map((name) => ipOf(name.content)),
     notBefore: x509.validFromDate,
     notAfter: x509.validToDate,
     fingerprint: x509.fingerprint256,
@@ -80,21 +80,26 @@ export function signedBy(certificate: Certificate, ca: Certificate): boolean {
   return hasIssuerName(certificate, ca) && hasSignatureOf(certificate, ca)
 }
 
-/** Go compares names as bytes, while OpenSSL ignores their string type, case and spacing. */
+/**
+ * Whether the issuer's name equals the CA's subject byte for byte, as Go requires. OpenSSL ignores string type, case
+ * and spacing.
+ */
 export function hasIssuerName(certificate: Certificate, ca: Certificate): boolean {
-  return nameOf(certificate, 'issuer') === nameOf(ca, 'subject')
+  return nameAsHex(certificate, 'issuer') === nameAsHex(ca, 'subject')
 }
 
 /** Whether OpenSSL takes `ca` for the issuer, by names, key identifiers and signature. */
 export function hasSignatureOf(certificate: Certificate, ca: Certificate): boolean {
-  const [x509, issuer] = [parse(certificate.pem), parse(ca.pem)]
+  const x509 = parse(certificate.pem)
+  const issuer = parse(ca.pem)
   return x509.checkIssued(issuer) && x509.verify(issuer.publicKey)
 }
 
 /** Whether both are certificates of one CA, which was renewed: each verifies what the other one has signed. */
 export function isSameCa(one: Certificate, other: Certificate): boolean {
   return (
-    nameOf(one, 'subject') === nameOf(other, 'subject') && parse(one.pem).publicKey.equals(parse(other.pem).publicKey)
+    nameAsHex(one, 'subject') === nameAsHex(other, 'subject') &&
+    parse(one.pem).publicKey.equals(parse(other.pem).publicKey)
   )
 }
 
@@ -103,12 +108,14 @@ export function matchesKey(certificate: Certificate, key: Secret): boolean {
   return parse(certificate.pem).publicKey.equals(publicKey)
 }
 
-/** Serials are compared as text: one case, no leading zeros. */
+/** The serial in upper case and without leading zeros, so that serials can be compared as text. */
 export function canonicalSerial(serial: string): string {
   return serial.toUpperCase().replace(/^0+(?=.)/, '')
 }
 
+/** The object identifiers of extensions, as DER in hex. */
 const oid = { subjectAltName: '551d11', subjectKeyId: '551d0e', authorityKeyId: '551d23' }
+/** The DER tags of the fields in these extensions. */
 const tag = { dnsName: 0x82, ipAddress: 0x87, keyIdentifier: 0x80 }
 const usageNames: Record<string, string> = {
   '1.3.6.1.5.5.7.3.1': 'serverAuth',
@@ -122,14 +129,14 @@ const pemCertificate = /-----BEGIN (?:X509 )?CERTIFICATE-----[^-]+-----END (?:X5
  * needs half a millisecond each time.
  */
 const parsed = new Map<string, X509Certificate>()
-const mostParsed = 200
+const maxCached = 200
 
 function parse(source: string | Uint8Array): X509Certificate {
   try {
     if (typeof source !== 'string') return new X509Certificate(source)
     const pem = source.trimEnd()
     const x509 = parsed.get(pem) ?? new X509Certificate(source)
-    if (parsed.size >= mostParsed) parsed.clear()
+    if (parsed.size >= maxCached) parsed.clear()
     parsed.set(pem, x509)
     return x509
   } catch (cause) {
@@ -137,11 +144,11 @@ function parse(source: string | Uint8Array): X509Certificate {
   }
 }
 
-function nameOf(certificate: Certificate, field: 'issuer' | 'subject'): string {
+function nameAsHex(certificate: Certificate, field: 'issuer' | 'subject'): string {
   return hexOf(fieldsOf(derOf(certificate))[field])
 }
 
-/** Node prints one attribute on each line. */
+/** Joins a name that Node prints with one attribute on each line. */
 function oneLine(name: string | undefined): string {
   return (name ?? '').split('\n').join(', ')
 }

@@ -18,7 +18,7 @@ export function handoutFiles(store: PkiStore, leaf: StoredLeaf): HandoutFile[] {
 }
 
 /** The newest client certificate of this name, whichever trusted CA signed it. */
-export function newestOf(store: PkiStore, name: string): StoredLeaf | undefined {
+export function newestClientLeaf(store: PkiStore, name: string): StoredLeaf | undefined {
   const present = store.generationFor({ name, kind: 'client' })
   return [present, ...store.trusted].map((ca) => store.leaf(name, 'client', ca)).find((leaf) => leaf !== undefined)
 }

@@ -1,26 +1,26 @@
 import {
-  endedMembers,
+  formerMembers,
   withAbandoned,
   withClosed,
-  withFormed,
-  withLeft,
-  withMembers,
-  withoutEnded,
-  withoutLeft,
+  withBootstrap,
+  withRemovedHost,
+  withRecordedMembers,
+  withoutFormerMembers,
+  withoutRemovedHost,
   type AnnouncedPause,
-  type EndedMember,
-  type Formed,
-  type Left,
+  type FormerMember,
+  type RecordedBootstrap,
+  type RemovedHost,
   type RecordedMember,
   type State,
 } from './state.ts'
 
-/** Publishes the state that `change` returns, if it returns one. */
+/** Stores the state that `change` returns in `pki/`. If it returns undefined, nothing is written. */
 type ChangeState = (change: (state: State) => State | undefined) => Promise<void>
 
 /**
- * What the controller remembers of the cluster itself: that it was formed or ended, its members and its revision. These
- * records share the revisions of `pki/`, so that every copy of the certificates has them too.
+ * What the controller remembers of the cluster itself: whether it was bootstrapped or removed, its members, and etcd's
+ * revision. These records are stored in `pki/`, so that every copy of the certificates has them too.
  */
 export class ClusterRecords {
   readonly #state: () => State
@@ -31,23 +31,32 @@ export class ClusterRecords {
     this.#changeState = changeState
   }
 
-  /** Undefined if no cluster was formed, or if `down` has ended it: then `pki/` allows a bootstrap. */
-  get formed(): Formed | undefined {
+  /**
+   * The bootstrap of the current cluster. Undefined before the first one and after `down`; only then does `pki/` allow
+   * a bootstrap.
+   */
+  get formed(): RecordedBootstrap | undefined {
     return this.#state().formed
   }
 
-  get closed(): readonly (Formed & { closedAt: string })[] {
+  /** Earlier clusters, which `down` or a restore has removed. */
+  get closed(): readonly (RecordedBootstrap & { closedAt: string })[] {
     return this.#state().closed
   }
 
-  /** Members of ended clusters that may still run. */
-  get ended(): readonly EndedMember[] {
-    return endedMembers(this.#state())
+  /** Members of removed clusters that may still run. */
+  get ended(): readonly FormerMember[] {
+    return formerMembers(this.#state())
   }
 
   /** Removed members whose hosts still need a cleanup. */
-  get left(): readonly Left[] {
+  get left(): readonly RemovedHost[] {
     return this.#state().left ?? []
+  }
+
+  /** Serial numbers of certificates whose keys a removed member's host may still have. */
+  get leftBehind(): readonly string[] {
+    return this.#state().leftBehind ?? []
   }
 
   /** The highest revision of etcd that was recorded. */
@@ -55,54 +64,71 @@ export class ClusterRecords {
     return this.#state().etcdRevision ?? 0
   }
 
+  /** The last pause of an operation whose instructions were printed for the user. */
   get pause(): AnnouncedPause | undefined {
     return this.#state().pause
   }
 
+  /** The times of all takebacks. A takeback rebuilds a lost `pki/` from the files on the hosts. */
   get takenBack(): readonly string[] {
     return this.#state().takenBack ?? []
   }
 
+  /** Whether a takeback has rebuilt `pki/`, but the hosts may still lack its files. */
   get isTakingBack(): boolean {
     return this.#state().isTakingBack === true
   }
 
   async endTakeback(): Promise<void> {
+    // Removes the mark `isTakingBack`. If there is none, nothing is written.
     await this.#changeState(({ isTakingBack, ...state }) => isTakingBack && state)
   }
 
+  /** Sets `pause`, together with the generations of the CA that are trusted now. */
   async rememberPause(pause: Omit<AnnouncedPause, 'trusted'>): Promise<void> {
     await this.#changeState((state) => ({ ...state, pause: { ...pause, trusted: state.ca.trusted } }))
   }
 
-  async rememberFormed(formed: { clusterId: string; token: string; formedAt: Date }): Promise<void> {
-    const { clusterId, token, formedAt } = formed
-    await this.#changeState((state) => withFormed(state, { clusterId, token, formedAt: formedAt.toISOString() }))
+  async rememberFormed(bootstrap: { clusterId: string; token: string; formedAt: Date }): Promise<void> {
+    const { clusterId, token, formedAt } = bootstrap
+    await this.#changeState((state) => withBootstrap(state, { clusterId, token, formedAt: formedAt.toISOString() }))
   }
 
-  async rememberLeft(left: Left): Promise<void> {
-    await this.#changeState((state) => withLeft(state, left))
+  /** Adds a host to `left`. */
+  async rememberLeft(cleanup: RemovedHost): Promise<void> {
+    await this.#changeState((state) => withRemovedHost(state, cleanup))
   }
 
-  async forgetLeft(name: string): Promise<void> {
-    await this.#changeState((state) => withoutLeft(state, name))
+  /** Adds serial numbers to `leftBehind`. When it writes, it also drops those that are revoked by now. */
+  async rememberLeftBehind(serials: readonly string[]): Promise<void> {
+    await this.#changeState((state) => {
+      const isUnrevoked = (serial: string): boolean => state.revoked.every((each) => each.serial !== serial)
+      const added = serials.filter((serial) => isUnrevoked(serial) && !this.leftBehind.includes(serial))
+      const leftBehind = [...new Set([...this.leftBehind.filter(isUnrevoked), ...added])]
+      return added.length === 0 ? undefined : { ...state, leftBehind }
+    })
   }
 
-  /** The members of the cluster that is formed now. */
+  /** Removes the host with this address from `left`. */
+  async forgetLeft(address: string): Promise<void> {
+    await this.#changeState((state) => withoutRemovedHost(state, address))
+  }
+
+  /** Records the members of the current cluster. */
   async recordMembers(members: readonly RecordedMember[]): Promise<void> {
-    await this.#changeState((state) => withMembers(state, members))
+    await this.#changeState((state) => withRecordedMembers(state, members))
   }
 
   /**
-   * Records the end of the cluster after `down`. The CA stays, and a new bootstrap is allowed. `running`: the members
-   * that may still run.
+   * Records that `down` has removed the cluster. The CA stays, and a new bootstrap is allowed. `running` has the
+   * members that may still run.
    */
   async close(closedAt: Date, running?: readonly RecordedMember[]): Promise<void> {
     await this.#changeState((state) => withClosed(state, closedAt.toISOString(), running))
   }
 
-  /** Records the end of a cluster that a restore has given up. `members`: those that may still run. */
-  async abandon(cluster: Omit<Formed, 'formedAt'>, now: Date): Promise<void> {
+  /** Adds a cluster that a restore has given up to `closed`. Its `members` are those that may still run. */
+  async abandon(cluster: Omit<RecordedBootstrap, 'formedAt'>, now: Date): Promise<void> {
     const time = now.toISOString()
     await this.#changeState((state) => withAbandoned(state, { ...cluster, formedAt: time, closedAt: time }))
   }
@@ -111,8 +137,8 @@ export class ClusterRecords {
     await this.#changeState((state) => (etcdRevision > this.etcdRevision ? { ...state, etcdRevision } : undefined))
   }
 
-  /** Forgets members of ended clusters after they were seen stopped. */
+  /** Removes members from `ended`, once they were seen stopped. */
   async forgetEnded(isGone: (member: RecordedMember) => boolean): Promise<void> {
-    await this.#changeState((state) => withoutEnded(state, isGone))
+    await this.#changeState((state) => withoutFormerMembers(state, isGone))
   }
 }

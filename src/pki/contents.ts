@@ -1,7 +1,7 @@
 import type { KeyPair } from './ca.ts'
 import type { Certificate } from './certificate.ts'
 import { loadLeaf } from './files.ts'
-import type { Files } from './publish.ts'
+import type { PkiFiles } from './publish.ts'
 import { leafKey, newestLeaves, type Authority, type IssuedLeaf, type State } from './state.ts'
 
 /** A member's or client's certificate in the store, with its key. */
@@ -23,7 +23,7 @@ export interface Contents {
 /** The result of a change before it is published. `contents` is undefined if there is nothing to change. */
 export interface Changed<T> {
   contents: Contents | undefined
-  files: Files
+  files: PkiFiles
   result: T
 }
 
@@ -35,8 +35,8 @@ export function leavesOf(
 ): ReadonlyMap<string, StoredLeaf> {
   return new Map(
     newestLeaves(state, state.ca.trusted).map((leaf) => {
-      const held = atHand.get(leafKey(leaf))
-      return [leafKey(leaf), held?.serial === leaf.serial ? held : { ...leaf, ...loadLeaf(folder, leaf) }]
+      const inMemory = atHand.get(leafKey(leaf))
+      return [leafKey(leaf), inMemory?.serial === leaf.serial ? inMemory : { ...leaf, ...loadLeaf(folder, leaf) }]
     }),
   )
 }

@@ -1,24 +1,23 @@
 import { readFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 
-import { writeFiles } from '#base/durable-files.ts'
+import { writeFiles, type FileToWrite } from '#base/durable-files.ts'
 import { refusedError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import type { KeyPair } from './ca.ts'
 import { bundleOf, readCertificate, readCertificates, type Certificate } from './certificate.ts'
-import { type Files } from './publish.ts'
+import { type PkiFiles } from './publish.ts'
 import type { Authority, IssuedLeaf } from './state.ts'
 
-/**
- * The layout of `pki/`: every change publishes one directory, named by its revision, with `cluster.json` and all new
- * files.
- *
- *     pki/prod/1/cluster.json  ca.crt  ca.key  crl.der
- *     pki/prod/2/cluster.json  server/node1.crt  server/node1.key  …
- *
- * The private keys of members stay here too. So a rerun can check the key on a host and install it again without a new
- * certificate. Each key is copied only to the hosts that need it. The CA key never leaves this directory.
- */
+// `pki/` has a directory for each cluster, called its store. Every change adds a numbered directory there, a revision,
+// with the new `cluster.json` and only the files that are new. `cluster.json` says which revision has each file.
+//
+//     pki/prod/1/cluster.json  ca.crt  ca.key  crl.der
+//     pki/prod/2/cluster.json  server/node1.crt  server/node1.key  …
+//
+// The private keys of members stay here too. So a rerun can check the key on a host and install it again without a new
+// certificate. Each key is copied only to the hosts that need it. The CA key never leaves this directory.
+
 export const stateFile = 'cluster.json'
 export const crlFile = 'crl.der'
 
@@ -26,10 +25,19 @@ export function clusterFolder(root: string, cluster: string): string {
   return join(resolve(root), fileName(cluster))
 }
 
-/** Locates a CA's files. A CA that signs only some kinds has a directory within its revision, such as `peer-ca`. */
-export type CaPlace = Pick<Authority, 'revision' | 'kinds'>
+/** Writes files below the directory of a cluster directly, without a new revision. */
+export function writeInPki(folder: string, files: readonly Pick<FileToWrite, 'path' | 'content'>[]): void {
+  writeFiles(files, dirname(folder))
+}
 
-export function caFiles({ certificate, key, kinds, chain }: StorableCa): Files {
+/**
+ * Locates a CA's files. A CA that signs only some `kinds` of certificates has a directory of its own within its
+ * revision, such as `peer-ca`.
+ */
+export type CaLocation = Pick<Authority, 'revision' | 'kinds'>
+
+/** The files of a CA, by their paths within a revision. */
+export function caFiles({ certificate, key, kinds, chain }: StorableCa): PkiFiles {
   return {
     [caFile(kinds, 'ca.crt')]: certificate.pem,
     ...(chain !== undefined && { [caFile(kinds, 'chain.crt')]: bundleOf(chain) }),
@@ -43,7 +51,7 @@ export type StorableCa = Pick<Authority, 'kinds'> & {
   chain?: Certificate[]
 }
 
-export function leafFiles({ kind, name }: Pick<IssuedLeaf, 'kind' | 'name'>, leaf: KeyPair): Files {
+export function leafFiles({ kind, name }: Pick<IssuedLeaf, 'kind' | 'name'>, leaf: KeyPair): PkiFiles {
   const path = `${kind}/${fileName(name)}`
   return { [`${path}.crt`]: leaf.certificate.pem, [`${path}.key`]: leaf.key }
 }
@@ -56,22 +64,22 @@ export function leafPath(
   return join(folder, String(revision), kind, `${fileName(name)}.crt`)
 }
 
-export function loadCa(folder: string, { revision, kinds }: CaPlace): Certificate {
+export function loadCa(folder: string, { revision, kinds }: CaLocation): Certificate {
   return readCertificate(load(join(folder, String(revision), caFile(kinds, 'ca.crt'))))
 }
 
-export function loadChain(folder: string, { revision, kinds }: CaPlace): Certificate[] {
+export function loadChain(folder: string, { revision, kinds }: CaLocation): Certificate[] {
   return readCertificates(load(join(folder, String(revision), caFile(kinds, 'chain.crt'))))
 }
 
-/** Read only to sign something, so a rerun without changes needs no CA key. */
-export function loadCaKey(folder: string, { revision, kinds }: CaPlace): Secret {
+/** Reads a CA's key. Only signing needs it, so a run without changes works without the key. */
+export function loadCaKey(folder: string, { revision, kinds }: CaLocation): Secret {
   return new Secret(load(join(folder, String(revision), caFile(kinds, 'ca.key'))))
 }
 
-/** Replaces the key with its encrypted form. The rename ensures that one complete key always exists. */
-export async function replaceCaKey(folder: string, { revision, kinds }: CaPlace, key: Secret): Promise<void> {
-  writeFiles([{ path: join(folder, String(revision), caFile(kinds, 'ca.key')), content: key, mode: 0o600 }])
+/** Replaces a CA's key in place, to encrypt it. The write is atomic, so a complete key always exists. */
+export async function replaceCaKey(folder: string, { revision, kinds }: CaLocation, key: Secret): Promise<void> {
+  writeInPki(folder, [{ path: join(folder, String(revision), caFile(kinds, 'ca.key')), content: key }])
 }
 
 export function loadLeaf(folder: string, { kind, name, revision }: IssuedLeaf): KeyPair {

@@ -6,11 +6,16 @@ import { reservedPeerName } from './peer-name.ts'
 import { withoutRequests, type PendingRequest } from './signer/pending.ts'
 import { leafKey, type IssuedLeaf } from './state.ts'
 
+/** A signed certificate of a member or client, with its key, that is not stored yet. */
 export interface MadeLeaf {
   request: Pick<IssuedLeaf, 'name' | 'kind'>
   leaf: Leaf & Pick<IssuedLeaf, 'requested'>
 }
 
+/**
+ * The peer port can be restricted to one common name. Refuses that name for a server or client certificate, which would
+ * otherwise be admitted there.
+ */
 export function refuseReservedName(cluster: string, requests: readonly LeafRequest[]): void {
   const reserved = reservedPeerName(cluster)
   if (requests.some(({ kind, cn }) => kind !== 'peer' && cn === reserved))
@@ -20,7 +25,11 @@ export function refuseReservedName(cluster: string, requests: readonly LeafReque
     )
 }
 
-/** Adds new certificates of the generation `ca` to the store. `answered`: the requests to a signer that they settle. */
+/**
+ * Returns the contents of `pki/` with these new certificates, and the files to write for its next revision. `ca` is the
+ * number (generation) of the CA that has signed them. `answered` are the stored requests to an external CA that they
+ * fulfil, which are removed.
+ */
 export function withLeaves(
   contents: Contents,
   { ca, made, answered }: { ca: number; made: readonly MadeLeaf[]; answered: readonly PendingRequest[] },

@@ -8,16 +8,19 @@ import type { Subject } from '#inventory/model.ts'
 import type { KeyPair } from './ca.ts'
 import { readCertificate, type Certificate } from './certificate.ts'
 import { hasNameConstraints, rejectionsOf, untolerated } from './checks/verify-leaf.ts'
-import { library, nameOf, randomSerial, signing, wholeSeconds, type Library } from './encoding/x509.ts'
+import { library, x509Name, randomSerial, signing, wholeSeconds, type Library } from './encoding/x509.ts'
 import { keyPem, makeKey, readKey, type KeyAlgorithm } from './keys.ts'
 import type { Sans } from './sans.ts'
 
 export type LeafKind = 'server' | 'peer' | 'client'
 
-/** The properties of a new certificate. `sansOf` returns its names and addresses. */
+/** What a new certificate must contain. `Sans` has its DNS names and IP addresses. */
 export interface LeafRequest extends Sans, IssueTimes {
   kind: LeafKind
-  /** etcd's JSON gateway accepts a password only with a certificate that has no common name. */
+  /**
+   * The common name. Undefined for a client of etcd's JSON gateway that logs in with a password: the gateway accepts
+   * that only from a certificate without one.
+   */
   cn: string | undefined
   subject: Subject
   key: KeyAlgorithm
@@ -26,26 +29,30 @@ export interface LeafRequest extends Sans, IssueTimes {
 
 export interface IssueTimes {
   notBefore: Date
-  /** The certificate expires `days` after this time. The default is `notBefore`, which a slow clock may set earlier. */
+  /**
+   * The time from which `days` count; by default `notBefore`. It differs if `notBefore` is backdated for a host with a
+   * slow clock.
+   */
   daysFrom?: Date
   /**
-   * How far the slowest host's clock is behind the controller's. A signer chooses the dates itself, so the run may have
-   * to wait that long.
+   * How far the slowest host's clock is behind the controller's. An external CA does not backdate certificates as
+   * asked, so the run may have to wait this long until they are valid on that host.
    */
   lagMs?: number
 }
 
 export interface Leaf extends KeyPair {
-  /** It expires earlier than requested, together with its CA. */
+  /** True if its lifetime was cut short, so that it does not outlive its CA. */
   clamped: boolean
 }
 
+/** Creates a key and a certificate for a server, peer or client, signed by `ca`. */
 export async function makeLeaf(ca: KeyPair, request: LeafRequest): Promise<Leaf> {
   const [x509, key] = await Promise.all([library(), makeKey(request.key)])
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
   const { notBefore, notAfter, clamped } = validity(ca, request)
-  const subject = nameOf(x509, { ...request.subject, cn: request.cn })
-  const made = await x509.X509CertificateGenerator.create({
+  const subject = x509Name(x509, { ...request.subject, cn: request.cn })
+  const generated = await x509.X509CertificateGenerator.create({
     serialNumber: randomSerial(),
     subject,
     // Copy the CA's name as it is: another tool may have encoded it differently.
@@ -56,12 +63,15 @@ export async function makeLeaf(ca: KeyPair, request: LeafRequest): Promise<Leaf>
     extensions: await extensionsOf(x509, ca, request, { subject, publicKey }),
     ...(await signing(readKey(ca.key))),
   })
-  const certificate = readCertificate(new Uint8Array(made.rawData))
+  const certificate = readCertificate(new Uint8Array(generated.rawData))
   refuseRejected(certificate, ca.certificate)
   return { certificate, key: keyPem(key), clamped }
 }
 
-/** Throws before a certificate is written if members would reject it. The import has already judged its CA's flaws. */
+/**
+ * Throws before a certificate is written if every release of etcd would reject it. Flaws that only some releases reject
+ * are tolerated here: they come from the CA, which was checked at its import.
+ */
 function refuseRejected(leaf: Certificate, ca: Certificate): void {
   const rejections = untolerated(rejectionsOf(leaf, [ca]), () => true)
   if (rejections.length === 0) return
@@ -82,17 +92,17 @@ export function usagesOf(kind: LeafKind): string[] {
 
 function validity(ca: KeyPair, request: LeafRequest): { notBefore: Date; notAfter: Date; clamped: boolean } {
   const notBefore = wholeSeconds(request.notBefore)
-  const asked = new Date(wholeSeconds(request.daysFrom ?? notBefore).getTime() + request.days * 86_400_000)
-  const end = ca.certificate.notAfter
-  // `notBefore` may be in the past, but the certificate must not be expired already.
-  if (end.getTime() <= Math.max(notBefore.getTime(), Date.now())) {
+  const requestedEnd = new Date(wholeSeconds(request.daysFrom ?? notBefore).getTime() + request.days * 86_400_000)
+  const caEnd = ca.certificate.notAfter
+  // Compare with the present time too, as `notBefore` may be backdated.
+  if (caEnd.getTime() <= Math.max(notBefore.getTime(), Date.now())) {
     throw new DeployError({
-      message: `the CA "${ca.certificate.subject}" expired on ${end.toISOString()}: it can no longer sign certificates`,
+      message: `the CA "${ca.certificate.subject}" expired on ${caEnd.toISOString()}: it can no longer sign certificates`,
       next: `replace the CA: ${suggest`rotate-certs --ca`}`,
     })
   }
-  const clamped = asked > end
-  return { notBefore, notAfter: clamped ? end : asked, clamped }
+  const clamped = requestedEnd > caEnd
+  return { notBefore, notAfter: clamped ? caEnd : requestedEnd, clamped }
 }
 
 async function extensionsOf(

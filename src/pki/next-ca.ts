@@ -1,14 +1,14 @@
 import { DeployError, exitCode, refusedError, usageError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Signer } from '#inventory/model.ts'
-import { authorityFor, hasPeerCa, hasSamePlace, makePeerCa, ownCaTitle } from './authorities.ts'
+import { authorityFor, hasPeerCa, hasSameLocation, makePeerCa, ownCaTitle } from './authorities.ts'
 import { backdated } from './backdated.ts'
-import { closedCaFiles, type CaKeys } from './ca-key.ts'
+import { encryptedCaFiles, type CaKeys } from './ca-key.ts'
 import { makeCa, type CaRequest, type KeyPair } from './ca.ts'
 import { isSameCa } from './certificate.ts'
 import type { Changed, Contents } from './contents.ts'
 import type { StorableCa } from './files.ts'
-import type { Files } from './publish.ts'
+import type { PkiFiles } from './publish.ts'
 import { highestGeneration, importedTarget, nextGeneration, withNext } from './rotation.ts'
 import { signerCas } from './signer/issuing-ca.ts'
 import type { Authority } from './state.ts'
@@ -16,9 +16,16 @@ import type { Authority } from './state.ts'
 /** The next CA of a rotation is new or imported. The other properties describe the CAs that the rotation creates. */
 export type NextCa = ({ from: 'new' } & OwnCa) | ({ from: 'imported' } & Partial<OwnCa>)
 
+/** The key type, subject and validity of a CA that etcd-deploy creates. */
 export type OwnCa = Omit<CaRequest, 'cluster' | 'generation'>
 
-/** Starts to trust the next CA in addition to the present one. If a rotation is already in progress, returns its CA. */
+/**
+ * Begins a CA rotation: the next CA is trusted in addition to the present one. CAs are numbered by generation. The
+ * `result` is the generation of the next CA, also if a rotation is already in progress.
+ *
+ * No function of this file writes anything. Each returns the new contents of `pki/`, the directory with the CAs
+ * (undefined if they stay the same), and the files to add to it.
+ */
 export async function beginRotation(
   contents: Contents,
   request: NextCa,
@@ -26,11 +33,14 @@ export async function beginRotation(
   signer?: Signer,
 ): Promise<Changed<number>> {
   const next = nextGeneration(contents.state)
-  if (next !== undefined) return { contents: undefined, files: {}, result: fitting(contents, next, request) }
+  if (next !== undefined) return { contents: undefined, files: {}, result: unlessOtherTarget(contents, next, request) }
   return withNextCa(contents, request, keys, signer)
 }
 
-/** Adds the next CA to all that are trusted. */
+/**
+ * Adds the next generation of CAs to those that are trusted, and returns its number. A generation has a main CA, and
+ * may also have a CA for peers and that of an external `signer`.
+ */
 export async function withNextCa(
   contents: Contents,
   request: NextCa,
@@ -40,39 +50,42 @@ export async function withNextCa(
   const { state } = contents
   const generation = request.from === 'imported' ? importedTarget(state) : freshGeneration(contents)
   if (generation === undefined) throw nothingImported(keys.folder)
-  const own = { ...usualCa(), ...request, cluster: state.cluster, generation }
-  const signers = signerCas(request.from === 'new' ? signer : undefined).map((ca) => ({ ...ca, generation }))
-  const signed = signers[0]?.kinds
-  const main = request.from === 'new' ? [{ ...(await makeCa({ ...own, ...ownCaTitle(signed) })), generation }] : []
-  // With one CA for both, the peer port would admit clients again.
+  const caRequest = { ...defaultCa(), ...request, cluster: state.cluster, generation }
+  const externalCas = signerCas(request.from === 'new' ? signer : undefined).map((ca) => ({ ...ca, generation }))
+  const signerKinds = externalCas[0]?.kinds
+  const mainCas =
+    request.from === 'new' ? [{ ...(await makeCa({ ...caRequest, ...ownCaTitle(signerKinds) })), generation }] : []
+  // If the peers have their own CA now, create one for the next generation too. Otherwise the peer port would admit
+  // clients again.
   const lacksPeerCa = hasPeerCa(state.authorities, state.ca.issues) && !hasPeerCa(state.authorities, generation)
-  const peers = lacksPeerCa && signed?.includes('peer') !== true ? [await makePeerCa(own)] : []
-  const added = await addedCas(contents, [...main, ...peers, ...signers], keys)
+  const peerCas = lacksPeerCa && signerKinds?.includes('peer') !== true ? [await makePeerCa(caRequest)] : []
+  const added = await addedCas(contents, [...mainCas, ...peerCas, ...externalCas], keys)
   const nextState = withNext(added.contents.state, generation)
   return { ...added, contents: { ...added.contents, state: nextState }, result: generation }
 }
 
 /**
- * Stores a CA of another tool until a rotation uses it. A CA that is already in the store is not added again, but
- * becomes the target. The new certificate of a renewed CA replaces the old one, and all certificates that it has signed
- * stay valid.
+ * Stores a CA of another tool as the target of the next rotation, and returns its generation. A CA that is already in
+ * the store is not added again. The new certificate of a renewed CA replaces the old one, and all certificates that it
+ * has signed stay valid.
  */
 export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): Promise<Changed<number>> {
-  // Ignore the CAs of signers: if one is imported with its key, it becomes a new generation.
+  // The store has the CA of an external signer without its key. If the user imports it with the key, it counts as new.
   const authorities = contents.authorities.filter(({ isSigner }) => isSigner !== true)
   const { fingerprint, subject } = ca.certificate
-  const known = authorities.find(({ certificate }) => certificate.fingerprint === fingerprint)
-  if (known !== undefined)
-    return { contents: targeted(contents, known.generation), files: {}, result: known.generation }
-  const previous = authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))
-  if (previous !== undefined) {
-    const { certificate, revision: _, ...about } = previous
-    // The certificate from before the renewal may be imported again by mistake.
+  const identical = authorities.find(({ certificate }) => certificate.fingerprint === fingerprint)
+  if (identical !== undefined)
+    return { contents: withImportedTarget(contents, identical.generation), files: {}, result: identical.generation }
+  // The store may have another certificate of the same CA, from before or after a renewal.
+  const sameCa = authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))
+  if (sameCa !== undefined) {
+    const { certificate, revision: _, ...about } = sameCa
+    // Keep the one that expires later, as the user may import the old certificate by mistake.
     if (ca.certificate.notAfter <= certificate.notAfter)
-      return { contents: targeted(contents, about.generation), files: {}, result: about.generation }
+      return { contents: withImportedTarget(contents, about.generation), files: {}, result: about.generation }
     const renewed = await addedCas(contents, [{ ...about, ...ca }], keys)
     const result = about.generation
-    return { ...renewed, contents: targeted(renewed.contents, result) ?? renewed.contents, result }
+    return { ...renewed, contents: withImportedTarget(renewed.contents, result) ?? renewed.contents, result }
   }
   if (authorities.some(({ certificate }) => certificate.subject === subject)) {
     throw new DeployError({
@@ -85,15 +98,18 @@ export async function importCa(contents: Contents, ca: KeyPair, keys: CaKeys): P
   }
   const generation = highestGeneration(contents.state) + 1
   const added = await addedCas(contents, [{ generation, imported: true, ...ca }], keys)
-  return { ...added, contents: targeted(added.contents, generation), result: generation }
+  return { ...added, contents: withImportedTarget(added.contents, generation), result: generation }
 }
 
-function usualCa(): OwnCa {
+function defaultCa(): OwnCa {
   return { key: 'ecdsa-p256', subject: {}, years: 10, notBefore: backdated(Date.now()) }
 }
 
-/** Returns undefined if the CA is already the target, or already trusted by the hosts. */
-function targeted(contents: Contents, generation: number): Contents | undefined {
+/**
+ * Makes this CA the target of the next rotation. Returns undefined if it is the target already, or trusted by the
+ * hosts.
+ */
+function withImportedTarget(contents: Contents, generation: number): Contents | undefined {
   const { state } = contents
   if (state.importedTarget === generation || state.ca.trusted.includes(generation)) return undefined
   return { ...contents, state: { ...state, importedTarget: generation } }
@@ -106,16 +122,18 @@ export async function addedCas(
   contents: Contents,
   cas: readonly AddedCa[],
   keys: CaKeys,
-): Promise<{ contents: Contents; files: Files }> {
+): Promise<{ contents: Contents; files: PkiFiles }> {
   const revision = contents.state.revision + 1
   const added = cas.map(({ key: _, ...ca }) => ({ ...ca, revision }))
-  const others = contents.authorities.filter((other) => !added.some((ca) => hasSamePlace(ca, other)))
+  const others = contents.authorities.filter((other) => !added.some((ca) => hasSameLocation(ca, other)))
   const authorities = [...others, ...added].toSorted((one, other) => one.generation - other.generation)
   const state = { ...contents.state, authorities: authorities.map(({ certificate: _, chain: __, ...ca }) => ca) }
-  return { contents: { ...contents, authorities, state }, files: await closedCaFiles(keys, cas) }
+  return { contents: { ...contents, authorities, state }, files: await encryptedCaFiles(keys, cas) }
 }
 
-/** Skips generations whose CA name an imported CA already has. */
+/**
+ * The number for a new CA. It becomes part of the common name, so a number is skipped if an imported CA has that name.
+ */
 function freshGeneration({ state, authorities }: Contents): number {
   const taken = new Set(authorities.map(({ certificate }) => certificate.name.cn))
   let generation = highestGeneration(state) + 1
@@ -123,7 +141,11 @@ function freshGeneration({ state, authorities }: Contents): number {
   return generation
 }
 
-function fitting({ state, authorities }: Contents, next: number, { from }: NextCa): number {
+/**
+ * Returns `next`, the CA of the rotation in progress. Throws if the request asks for an imported CA and `next` is a new
+ * one, or the reverse.
+ */
+function unlessOtherTarget({ state, authorities }: Contents, next: number, { from }: NextCa): number {
   if ((state.importedTarget === next) === (from === 'imported')) return next
   throw refusedError({
     message: `a rotation to the CA "${authorityFor(authorities, next)?.certificate.subject}" is in progress`,

@@ -1,34 +1,40 @@
 import { randomBytes } from 'node:crypto'
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 
 import { renamePath, syncPath } from '#base/durable-files.ts'
 import { DeployError, usageError } from '#base/errors.ts'
+import { createSecretFile } from '#base/secret-files.ts'
 import { Secret } from '#base/secret.ts'
 
 /** File contents, by their paths in the directory. */
-export type Files = Record<string, string | Uint8Array | Secret>
+export type PkiFiles = Record<string, string | Uint8Array | Secret>
 
 /**
  * Creates a directory with all its files, or nothing. It is written under a temporary name, synced and renamed, so a
  * crash leaves either the old state or the new one. Returns `taken` if another process was first: an existing directory
- * is never replaced.
+ * is never replaced. `root` is the directory around it that Git ignores.
  */
-export async function publish(parent: string, name: string, files: Files): Promise<'published' | 'taken'> {
-  const temporary = join(parent, `${prefix}${randomBytes(6).toString('hex')}`)
+export async function publish(
+  parent: string,
+  name: string,
+  files: PkiFiles,
+  root: string,
+): Promise<'published' | 'taken'> {
+  const temporary = join(parent, `${temporaryPrefix}${randomBytes(6).toString('hex')}`)
   try {
     await removeAbandoned(parent)
     await mkdir(temporary, { mode: 0o700 })
     const folders = new Set(Object.keys(files).map((path) => dirname(join(temporary, path))))
     for (const folder of folders) await mkdir(folder, { recursive: true, mode: 0o700 })
-    await Promise.all(Object.entries(files).map(([path, content]) => write(join(temporary, path), content)))
+    await Promise.all(Object.entries(files).map(([path, content]) => write(join(temporary, path), content, root)))
     for (const folder of withParents(folders, temporary)) syncPath(folder)
     renamePath(temporary, join(parent, name))
     return 'published'
   } catch (cause) {
     await rm(temporary, { recursive: true, force: true })
     const isOpening = (cause as NodeJS.ErrnoException).syscall === 'open'
-    if (isOpening && hasCode(cause, 'EEXIST')) throw sameFile(parent, cause)
+    if (isOpening && hasCode(cause, 'EEXIST')) throw caseCollision(parent, cause)
     // rename(2) replaces only an empty directory.
     if (hasCode(cause, 'ENOTEMPTY') || hasCode(cause, 'EEXIST')) return 'taken'
     throw cannotWrite(join(parent, name), cause)
@@ -39,7 +45,7 @@ export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code
 }
 
-const prefix = '.new-'
+const temporaryPrefix = '.new-'
 /** Older temporary files belong to a killed run, because no run writes for so long. */
 const abandonedAfterMs = 3_600_000
 
@@ -51,8 +57,10 @@ function cannotWrite(path: string, cause: unknown): DeployError {
   })
 }
 
-/** The directory is new, so the file can exist only under another spelling of its name. */
-function sameFile(parent: string, cause: unknown): DeployError {
+/**
+ * The error for a file that already exists in a new directory, which means that two names differ only in their case.
+ */
+function caseCollision(parent: string, cause: unknown): DeployError {
   return usageError(
     `two names differ only in upper and lower case, which the file system of ${parent} ignores: ${basename((cause as NodeJS.ErrnoException).path ?? '')}`,
     'rename one of them in tls.clients of the inventory',
@@ -61,20 +69,22 @@ function sameFile(parent: string, cause: unknown): DeployError {
 
 async function removeAbandoned(parent: string): Promise<void> {
   for (const entry of await readdir(parent)) {
-    if (!entry.startsWith(prefix)) continue
+    if (!entry.startsWith(temporaryPrefix)) continue
     const path = join(parent, entry)
-    const made = await stat(path).catch(() => undefined)
-    if (made && Date.now() - made.mtimeMs > abandonedAfterMs) await rm(path, { recursive: true, force: true })
+    const stats = await stat(path).catch(() => undefined)
+    if (stats && Date.now() - stats.mtimeMs > abandonedAfterMs) await rm(path, { recursive: true, force: true })
   }
 }
 
 /** Unlike `writeFiles`, this syncs the many files of a revision in parallel. */
-function write(path: string, content: Files[string]): Promise<void> {
-  return writeFile(path, content instanceof Secret ? content.reveal() : content, {
-    flag: 'wx',
-    mode: 0o600,
-    flush: true,
-  })
+async function write(path: string, content: PkiFiles[string], root: string): Promise<void> {
+  const file = await createSecretFile(path, root)
+  try {
+    await file.writeFile(content instanceof Secret ? content.reveal() : content)
+    await file.sync()
+  } finally {
+    await file.close()
+  }
 }
 
 /** All directories up to `top`, the deepest first. */

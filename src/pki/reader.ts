@@ -2,16 +2,23 @@ import { DeployError } from '#base/errors.ts'
 import { authorityFor, kindsOf, leafKinds } from './authorities.ts'
 import { canonicalSerial, isSameCa, type Certificate } from './certificate.ts'
 import { flawsInUse } from './checks/flaws-in-use.ts'
-import type { Rejection } from './checks/verify-leaf.ts'
+import type { CertificateRejection } from './checks/verify-leaf.ts'
 import type { Contents, StoredCa, StoredLeaf } from './contents.ts'
 import { loadLeaf } from './files.ts'
 import type { LeafKind } from './leaf.ts'
-import { ownClient } from './own-client.ts'
+import { isUsersClient } from './own-client.ts'
 import { readCrl } from './revocation/read-crl.ts'
 import { importedTarget, nextGeneration } from './rotation.ts'
 import { leafKey, type IssuedLeaf, type PeerNameStage, type Revocation } from './state.ts'
 
-/** Answers questions about the CAs, certificates and revocations in `pki/` from memory. `PkiStore` changes them. */
+/**
+ * The read-only view of `pki/`, the directory with the CAs, certificates and revocations of a cluster. Its subclass
+ * `PkiStore` changes them.
+ *
+ * CAs are numbered by generation, and each CA rotation or import adds a generation. A generation has one main CA, and
+ * may have further CAs for some kinds of certificates (server, peer, client). A leaf is the certificate of a member or
+ * a client. A signer is an external CA, which signs requests and does not share its key.
+ */
 export class PkiReader {
   readonly folder: string
   #contents: Contents
@@ -29,6 +36,7 @@ export class PkiReader {
     this.#contents = contents
   }
 
+  /** Rises by one with every change of `pki/`. */
   get revision(): number {
     return this.contents.state.revision
   }
@@ -38,17 +46,25 @@ export class PkiReader {
     return this.contents.state.ca.issues
   }
 
-  /** The generations that hosts must trust. During a CA rotation, the next one is the last. */
+  /** The generations that hosts must trust. During a CA rotation, the list ends with the one to which it leads. */
   get trusted(): readonly number[] {
     return this.contents.state.ca.trusted
   }
 
-  /** The CA to which a rotation leads, regardless of which CA signs now. It is undefined outside a rotation. */
+  /** Whether `pki/` has dropped this generation, but members may still trust it until their restart. */
+  isOutgoing(generation: number): boolean {
+    const { ca, retiredCas = [] } = this.contents.state
+    return !ca.trusted.includes(generation) && !retiredCas.includes(generation)
+  }
+
+  /**
+   * The generation to which the unfinished CA rotation leads, even if it signs already. Undefined outside a rotation.
+   */
   get next(): number | undefined {
     return nextGeneration(this.contents.state)
   }
 
-  /** The imported CA that a rotation could lead to. */
+  /** The generation of an imported CA, if there is one that a rotation could lead to. */
   get importedTarget(): number | undefined {
     return importedTarget(this.contents.state)
   }
@@ -58,6 +74,10 @@ export class PkiReader {
     return this.contents.authorities
   }
 
+  /**
+   * The progress of restricting the peer port to a common name that only members have: `issued` while peer certificates
+   * get that name, `required` once members admit no other. Undefined if the port admits every certificate of its CA.
+   */
   get peerName(): PeerNameStage | undefined {
     return this.contents.state.peerName
   }
@@ -71,7 +91,10 @@ export class PkiReader {
     return this.contents.state.revoked
   }
 
-  /** The clients that a lost copy of `pki/` may have revoked, and that have got no certificate since. */
+  /**
+   * The clients that get no certificate automatically. After a lost `pki/` was rebuilt from the hosts, it is unknown
+   * which clients the lost copy had revoked. So each is withheld until the user issues a certificate for it.
+   */
   get withheld(): string[] {
     const { withheld = [] } = this.contents.state
     return withheld.filter((name) => !this.issued.some((leaf) => leaf.kind === 'client' && leaf.name === name))
@@ -96,14 +119,15 @@ export class PkiReader {
   }
 
   /**
-   * The generation that signs this certificate. After a takeback without the CA's key, all members trust the next CA,
-   * so clients need not wait for the rotation.
+   * The generation that signs this certificate, normally `generation`. The exception is a `pki/` that was rebuilt from
+   * the hosts without the key of the CA: clients then get theirs from the next CA, which all members already trust.
    */
   generationFor({ name, kind }: Pick<IssuedLeaf, 'name' | 'kind'>): number {
+    // `takenBack` is set once `pki/` was rebuilt, and `isTakingBack` while the hosts may still lack its files.
     const { takenBack, isTakingBack } = this.contents.state
     const { generation, next } = this
     if (takenBack === undefined || isTakingBack === true || next === undefined) return generation
-    const isClient = kind === 'client' && name !== ownClient
+    const isClient = isUsersClient({ name, kind })
     return isClient && !this.canSign(kind) && this.authority(next, kind).isSigner !== true ? next : generation
   }
 
@@ -112,7 +136,7 @@ export class PkiReader {
     return this.authority(generation, kind).certificate
   }
 
-  /** The CA of this generation that keeps its key. Most clusters have none. */
+  /** The signer's CA in this generation. Most clusters have none. */
   signerCa(generation = this.generation): StoredCa | undefined {
     return this.authorities.find((ca) => ca.generation === generation && ca.isSigner === true)
   }
@@ -131,7 +155,7 @@ export class PkiReader {
    * The flaws of the store's CAs and certificates that the members accept now, although other releases of etcd or some
    * clients reject them.
    */
-  get flaws(): Rejection[] {
+  get flaws(): CertificateRejection[] {
     return flawsInUse(this.contents)
   }
 
@@ -142,24 +166,28 @@ export class PkiReader {
       .map(({ certificate }) => certificate)
   }
 
-  /** Of those, the one that expires first. */
+  /** The CA that expires first, among those of a generation that sign certificates. */
   expiringCa(generation = this.generation): Certificate {
     return this.cas(generation).reduce((first, ca) => (ca.notAfter < first.notAfter ? ca : first))
   }
 
-  /**
-   * The CAs whose certificates of each kind are trusted: clients need those of `server`. During a CA rotation, these
-   * are the present and the next one.
-   */
+  /** For each kind of certificate, the CAs that are trusted to sign it: one, or two during a CA rotation. */
   trust(): Record<LeafKind, Certificate[]> {
-    const of = (kind: LeafKind): Certificate[] => {
+    const certificatesForKind = (kind: LeafKind): Certificate[] => {
       const all = this.trusted.map((generation) => this.ca(generation, kind))
       return [...new Map(all.map((ca) => [ca.fingerprint, ca])).values()]
     }
-    return { server: of('server'), peer: of('peer'), client: of('client') }
+    return {
+      server: certificatesForKind('server'),
+      peer: certificatesForKind('peer'),
+      client: certificatesForKind('client'),
+    }
   }
 
-  /** The CAs that clients get. Clients with OpenSSL accept an issuing CA only together with its root. */
+  /**
+   * The CAs with which clients verify the members. Includes the signer's chain, because clients with OpenSSL accept an
+   * intermediate CA only together with its root.
+   */
   clientTrust(): Certificate[] {
     const all = [
       ...this.trust().server,
@@ -168,28 +196,31 @@ export class PkiReader {
     return [...new Map(all.map((ca) => [ca.fingerprint, ca])).values()]
   }
 
-  /** Whether this is one of the CAs of the cluster, or above its signer. */
+  /** Whether this is one of the CAs of the cluster, or is in the chain from a signer to its root. */
   knowsCa(other: Certificate): boolean {
     return this.authorities.some(({ certificate, chain = [] }) =>
       [certificate, ...chain].some((ca) => isSameCa(ca, other)),
     )
   }
 
-  /** The newest certificate that this CA has signed; undefined if the CA is not trusted. */
-  leaf(name: string, kind: LeafKind, ca = this.generationFor({ name, kind })): StoredLeaf | undefined {
-    return this.contents.leaves.get(leafKey({ ca, kind, name }))
+  /** The newest certificate of this name and kind in a generation. Undefined if that generation is not trusted. */
+  leaf(name: string, kind: LeafKind, generation = this.generationFor({ name, kind })): StoredLeaf | undefined {
+    return this.contents.leaves.get(leafKey({ ca: generation, kind, name }))
   }
 
-  /** Returns true if this store issued the certificate. An unknown one of our CA is from a newer copy of the store. */
+  /**
+   * Whether `pki/` lists this certificate. If not, although our CA has signed it, a newer copy of `pki/` has issued it.
+   */
   knows(serial: string): boolean {
     return this.contents.state.leaves.some((leaf) => leaf.serial === canonicalSerial(serial))
   }
 
   isRevoked(serial: string): boolean {
-    return this.revoked.some((each) => each.serial === canonicalSerial(serial))
+    const canonical = canonicalSerial(serial)
+    return this.revoked.some((each) => each.serial === canonical)
   }
 
-  /** Reads a certificate of any age from the disk. */
+  /** Reads an entry of `issued` from the disk. Unlike `leaf`, it also finds a certificate that has been replaced. */
   load(leaf: IssuedLeaf): StoredLeaf {
     return { ...leaf, ...loadLeaf(this.folder, leaf) }
   }
@@ -199,7 +230,7 @@ export class PkiReader {
     return this.contents.crl
   }
 
-  /** A CRL without this time is due at once. */
+  /** When the next CRL is due. A list that lacks this time is due at once. */
   get crlNextUpdate(): Date {
     return readCrl(this.contents.crl).nextUpdate ?? new Date(0)
   }

@@ -6,7 +6,7 @@ import { usagesOf, type LeafRequest } from './leaf.ts'
 /** The desired properties of a certificate, except its age, which `daysLeft` checks. */
 export type DesiredLeaf = Omit<LeafRequest, 'notBefore' | 'days'> & {
   ca: Certificate
-  /** Addresses that it may contain, but need not. */
+  /** Addresses that it may contain or lack, such as a floating one. */
   mayName?: ReadonlySet<string>
 }
 
@@ -21,7 +21,7 @@ export function reissueReasons(leaf: KeyPair, desired: DesiredLeaf): string[] {
     ...(matchesKey(certificate, leaf.key) ? [] : ['the private key belongs to another certificate']),
     ...(certificate.key === desired.key ? [] : [`its key is ${certificate.key}, wanted ${desired.key}`]),
     ...subjectReasons(certificate.name, { ...desired.subject, cn: desired.cn }),
-    ...setReasons(certificate, desired),
+    ...sanReasons(certificate, desired),
     // A certificate without extended key usages is valid for all of them.
     ...(certificate.usages.length > 0 ? lacking.map((usage) => `it lacks the extended key usage ${usage}`) : []),
   ]
@@ -34,24 +34,27 @@ export function daysLeft(certificate: Certificate, now: Date): number {
 
 export const yearDays = 365
 
-/** A year is at most the last quarter of a long life, so a warning of one year comes after the renewal of `maintain`. */
-export function isLong(certificate: Certificate): boolean {
+/**
+ * Whether the certificate lives at least four years. Such a certificate gets its warning a year before it expires. That
+ * is no false alarm: the scheduled command `maintain` renews in the last third of the life, so earlier than that.
+ */
+export function isLongLived(certificate: Certificate): boolean {
   return lifetimeMs(certificate) >= 4 * yearDays * 86_400_000
 }
 
 /**
- * Whether to warn of the expiry: 30 days before it, or a year for a long certificate, as nobody may look at its cluster
- * for months. With `byLifetime`, a short-lived certificate is due only in the last quarter of its life, by which time
- * `maintain` should have renewed it.
+ * Whether to warn of the expiry: 30 days before it, or a year for a long-lived certificate, as nobody may look at its
+ * cluster for months. A certificate that lives only a few weeks would always be due. So with `byLifetime`, it must also
+ * be in the last quarter of its life, by which time `maintain` should have renewed it.
  */
 export function isDue(certificate: Certificate, now: Date, byLifetime = false): boolean {
-  const isNear = daysLeft(certificate, now) < (isLong(certificate) ? yearDays : 30)
+  const isNear = daysLeft(certificate, now) < (isLongLived(certificate) ? yearDays : 30)
   return isNear && (!byLifetime || msLeft(certificate, now) < lifetimeMs(certificate) / 4)
 }
 
 /**
- * The same for a certificate that no schedule can replace: a CA, or that of a client without `deliver`. A person needs
- * more time, so it is due from the last third of its life, but at most for a year.
+ * Like `isDue`, for a certificate that only a person can replace: a CA, or that of a client whose files are copied by
+ * hand. That takes longer, so it is due from the last third of its life, but at most a year ahead.
  */
 export function isDueByHand(certificate: Certificate, now: Date, byLifetime = false): boolean {
   const isNear = daysLeft(certificate, now) < yearDays && isInLastThird(certificate, now)
@@ -64,14 +67,14 @@ export function isShorterThan(certificate: Certificate, days: number): boolean {
 }
 
 /**
- * A person may take weeks to sign a request. So it is due 60 days before the certificate expires, but not before the
- * last third of its life.
+ * Whether to request the next certificate from an external CA, where a person may take weeks to sign. That is due 60
+ * days before the certificate expires, but not before the last third of its life.
  */
 export function isRequestDue(certificate: Certificate, now: Date): boolean {
   return daysLeft(certificate, now) < 60 && isInLastThird(certificate, now)
 }
 
-/** `up` and `maintain` renew a certificate from then on. */
+/** Whether the certificate is in the last third of its life, in which `up` and `maintain` renew it. */
 export function isInLastThird(certificate: Certificate, now: Date): boolean {
   return msLeft(certificate, now) <= lifetimeMs(certificate) / 3
 }
@@ -84,7 +87,7 @@ function msLeft({ notAfter }: Certificate, now: Date): number {
   return notAfter.getTime() - now.getTime()
 }
 
-const words: Record<keyof DistinguishedName | keyof Subject, string> = {
+const fieldLabels: Record<keyof DistinguishedName | keyof Subject, string> = {
   cn: 'common name',
   organization: 'organization',
   organizationalUnit: 'organizational unit',
@@ -94,17 +97,17 @@ const words: Record<keyof DistinguishedName | keyof Subject, string> = {
 }
 
 function subjectReasons(observed: DistinguishedName, desired: DistinguishedName): string[] {
-  const fields = Object.keys(words) as (keyof DistinguishedName)[]
+  const fields = Object.keys(fieldLabels) as (keyof DistinguishedName)[]
   return fields
     .filter((field) => observed[field] !== desired[field])
-    .map((field) => `its ${words[field]} is ${quoted(observed[field])}, wanted ${quoted(desired[field])}`)
+    .map((field) => `its ${fieldLabels[field]} is ${quoted(observed[field])}, wanted ${quoted(desired[field])}`)
 }
 
-function setReasons(certificate: Certificate, desired: DesiredLeaf): string[] {
-  const present = new Set([...certificate.dnsNames, ...certificate.ipAddresses])
-  const names = new Set([...desired.dnsNames, ...desired.ipAddresses])
-  const missing = [...names].filter((name) => !present.has(name))
-  const surplus = [...present].filter((name) => !names.has(name) && desired.mayName?.has(name) !== true)
+function sanReasons(certificate: Certificate, desired: DesiredLeaf): string[] {
+  const actualNames = new Set([...certificate.dnsNames, ...certificate.ipAddresses])
+  const desiredNames = new Set([...desired.dnsNames, ...desired.ipAddresses])
+  const missing = [...desiredNames].filter((name) => !actualNames.has(name))
+  const surplus = [...actualNames].filter((name) => !desiredNames.has(name) && desired.mayName?.has(name) !== true)
   return [
     ...(missing.length > 0 ? [`it does not name ${missing.join(', ')}`] : []),
     ...(surplus.length > 0 ? [`it names ${surplus.join(', ')}`] : []),

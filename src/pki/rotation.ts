@@ -1,17 +1,21 @@
 import { refusedError, type DeployError } from '#base/errors.ts'
 import type { State } from './state.ts'
 
-/** The next CA of the rotation in progress. Undefined if there is none. */
+/**
+ * CAs are numbered by generation. A rotation replaces the CA in three steps: hosts trust the next one too
+ * (`ca.trusted`), it begins to sign (`ca.issues`), and hosts stop trusting the old one. Returns the generation to which
+ * the rotation in progress leads, or undefined if there is none.
+ */
 export function nextGeneration({ ca }: State): number | undefined {
   return ca.trusted.length > 1 ? ca.trusted.at(-1) : undefined
 }
 
-/** Adds the next CA to the trusted ones. */
+/** Begins a rotation: hosts must trust this generation too. */
 export function withNext(state: State, generation: number): State {
   return { ...state, ca: { ...state.ca, trusted: [...state.ca.trusted, generation] } }
 }
 
-/** Returns undefined if this CA already signs certificates. */
+/** Makes this generation the one that signs certificates. Returns undefined if it is already. */
 export function withIssuing(state: State, generation: number): State | undefined {
   const { issues, trusted } = state.ca
   if (issues === generation) return undefined
@@ -19,7 +23,7 @@ export function withIssuing(state: State, generation: number): State | undefined
   throw refusal(`the CA of generation ${generation} cannot sign certificates: hosts do not trust it yet`)
 }
 
-/** Returns undefined if hosts already trust exactly these CAs. */
+/** Makes hosts trust exactly these generations. Returns undefined if they do already. */
 export function withTrusted(state: State, generations: readonly number[]): State | undefined {
   const { issues, trusted } = state.ca
   const desired = [...new Set(generations)]
@@ -36,7 +40,9 @@ export function importedTarget({ importedTarget: target, ca }: State): number | 
   return target !== undefined && ca.trusted.includes(target) ? undefined : target
 }
 
-/** An imported CA stays the target until the hosts trust no other CA, even after a rotation was cancelled. */
+/**
+ * Forgets the imported CA as the target once the hosts trust it alone. After a cancelled rotation, it stays the target.
+ */
 function withoutReachedTarget({ importedTarget: target, ...state }: State): State {
   const isDone = target === undefined || (state.ca.trusted.length === 1 && state.ca.trusted.includes(target))
   return isDone ? state : { ...state, importedTarget: target }

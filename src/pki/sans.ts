@@ -54,7 +54,8 @@ export function bytesOfIp(address: string): Uint8Array {
   if (!address.includes(':')) return Uint8Array.from(address.split('.').map(Number))
   const [head = '', tail] = address.split('::')
   const groups = (text: string): string[] => (text === '' ? [] : text.split(':'))
-  const [before, after] = [groups(head), groups(tail ?? '')]
+  const before = groups(head)
+  const after = groups(tail ?? '')
   const zeros = Array.from({ length: 8 - before.length - after.length }, () => '0')
   return Buffer.from([...before, ...zeros, ...after].map((group) => group.padStart(4, '0')).join(''), 'hex')
 }

@@ -1,20 +1,23 @@
 import { refusedError } from '#base/errors.ts'
-import type { Node, NodeName } from '#inventory/model.ts'
+import type { Node } from '#inventory/model.ts'
+import { migratePkiState, pkiVersion, type StoredPkiState } from '#migrations/pki-state.ts'
 import type { LeafKind } from './leaf.ts'
 import type { RevocationReason } from './revocation/reasons.ts'
 import type { PendingRequest } from './signer/pending.ts'
 import type { Requested } from './signer/request.ts'
 
-/** The content of `cluster.json` in the newest revision, which leads to all other files in `pki/`. */
+/**
+ * The index of `pki/`, the controller's directory of CAs, certificates and keys. Each change of `pki/` writes a new
+ * numbered subdirectory, a revision, and the newest has this state in `cluster.json`. CAs have numbers of their own,
+ * called generations. The functions `with…` below return a changed copy.
+ */
 export interface State {
-  /** Releases that know only version 2 must refuse a store that they would misread: see `stateText`. */
-  version: 2 | 3 | 4
   cluster: string
   /** Increases by one with every change. Hosts record it, so that an older copy of `pki/` is recognised. */
   revision: number
   /**
-   * Generations: the CA that signs certificates, and the CAs that hosts must trust. During a CA rotation there are two,
-   * the next one last.
+   * `issues` is the generation of the CA that signs new certificates. `trusted` has those that hosts must trust: one,
+   * or two during a CA rotation, the next one last.
    */
   ca: { issues: number; trusted: number[] }
   /** Every CA of this cluster, also old ones and an imported one that is not used yet. */
@@ -23,27 +26,45 @@ export interface State {
   importedTarget?: number
   /** Every certificate that was issued, the oldest first. */
   leaves: IssuedLeaf[]
+  /** Every revocation. The CRL on the hosts has only those that can still matter. */
   revoked: Revocation[]
-  /** Requests to a signer whose certificates are not in use yet. */
+  /** The generations that no running member trusts any more. A member reads its CAs only at its start. */
+  retiredCas?: number[]
+  /**
+   * A time that the hosts' clocks had reached when a CRL was signed (RFC 3339). It proves that certificates which end
+   * before it have expired.
+   */
+  hostsTime?: string
+  /** Requests to an external CA (a signer) whose certificates are not in use yet. */
   requests?: PendingRequest[]
-  /** Absent if the peer port admits every certificate of its CA. */
+  /** How far the peer port is restricted to a reserved common name. Absent if it admits every certificate of its CA. */
   peerName?: PeerNameStage
   /** The revision whose directory contains the CRL. */
   crl: number
-  formed?: Formed
-  /** Clusters that ended. `members`: those that may still run. */
-  closed: (Formed & { closedAt: string })[]
-  left?: Left[]
+  /** The bootstrap of the current cluster. Absent before the first one, and after `down`. */
+  formed?: RecordedBootstrap
+  /** Clusters that `down` or a restore has removed. Their `members` are those that may still run. */
+  closed: (RecordedBootstrap & { closedAt: string })[]
+  /** Removed members whose hosts still need a cleanup. */
+  left?: RemovedHost[]
+  /** Serial numbers of certificates whose keys a former host may have. They are replaced, and then revoked. */
+  leftBehind?: string[]
   /** The highest revision of etcd that was seen in any of these clusters. A restored cluster starts above it. */
   etcdRevision?: number
-  /** The last pause whose instructions were printed, so that a controller without the operation record can pass it. */
+  /**
+   * Some operations pause until the user has done something. This is the last pause whose instructions were printed.
+   * With it, a controller that lacks the operation's record can continue after that pause.
+   */
   pause?: AnnouncedPause
   /**
-   * The times at which this store, or one before it, was rebuilt from the hosts. Hosts record the last time, so that
-   * every other copy of `pki/` is recognised as outdated.
+   * The times at which a lost `pki/` was rebuilt from the hosts (taken back). Hosts record the last time, so that every
+   * other copy of `pki/` is recognised as outdated.
    */
   takenBack?: string[]
-  /** Clients that a lost copy may have revoked. Only `certs issue` gives them their first certificate of this store. */
+  /**
+   * Clients that may have been revoked in a lost copy of `pki/`, before this one was rebuilt. They get no certificate
+   * automatically: only `certs issue` gives them their first one.
+   */
   withheld?: string[]
   /** The store was rebuilt, but the hosts may still lack its files. */
   isTakingBack?: true
@@ -61,9 +82,10 @@ export interface AnnouncedPause {
 }
 
 /** A removed member whose host still needs a cleanup. The host may be unreachable for a long time. */
-export interface Left {
+export interface RemovedHost {
   /** The node from the inventory, with the address of its host. */
-  node: Node
+  node: RecordedMember
+  /** Empty if the host's member has never joined, or was removed with etcd's own tools. */
   memberId: string
   /** RFC 3339. */
   since: string
@@ -94,11 +116,13 @@ export interface Authority {
 }
 
 export interface Revocation {
-  /** Canonical. */
+  /** The certificate's serial number, in its canonical form. */
   serial: string
   /** RFC 3339. */
   revokedAt: string
   reason: RevocationReason
+  /** It was imported with a CA that no member trusted yet, so the certificate never had a connection. */
+  neverAccepted?: true
 }
 
 export interface IssuedLeaf {
@@ -115,7 +139,7 @@ export interface IssuedLeaf {
 }
 
 /** A finished bootstrap: etcd's cluster ID in hex, the token and the time (RFC 3339). */
-export interface Formed {
+export interface RecordedBootstrap {
   clusterId: string
   token: string
   formedAt: string
@@ -126,20 +150,21 @@ export interface Formed {
 /** A member as the inventory had it, so that its host can be found after the inventory has changed. */
 export interface RecordedMember extends Node {
   /**
-   * Its address comes from a certificate that all members share. It may belong to another machine, so commands show it,
-   * but never connect to it.
+   * Its address comes from etcd, or from a certificate that all members share. It may belong to another machine, so
+   * commands show it, but never connect to it.
    */
   guessed?: true
-  /** `recover` has formed a new cluster without this member. It is an error if its host returns with the old data. */
+  /**
+   * The user has declared this member dead, as with `recover`. It is an error if its host returns with the old data.
+   */
   gone?: true
 }
 
-/** A member of an ended cluster that may still run. */
-export type EndedMember = RecordedMember & Pick<State['closed'][number], 'clusterId' | 'closedAt'>
+/** A member of a removed cluster that may still run. */
+export type FormerMember = RecordedMember & Pick<State['closed'][number], 'clusterId' | 'closedAt'>
 
 export function firstState(cluster: string, { imported }: Pick<Authority, 'imported'> = {}): State {
   return {
-    version: 2,
     cluster,
     revision: 1,
     ca: { issues: 1, trusted: [1] },
@@ -164,19 +189,19 @@ export function leafKey({ ca, kind, name }: Pick<IssuedLeaf, 'ca' | 'kind' | 'na
   return `${ca}/${kind}/${name}`
 }
 
-/** Returns undefined if this is already recorded. */
-export function withFormed(state: State, formed: Formed): State | undefined {
-  if (state.formed?.clusterId === formed.clusterId && state.formed.token === formed.token) return undefined
+/** Records the bootstrap. Returns undefined if it is already recorded, and throws if another cluster is. */
+export function withBootstrap(state: State, bootstrap: RecordedBootstrap): State | undefined {
+  if (state.formed?.clusterId === bootstrap.clusterId && state.formed.token === bootstrap.token) return undefined
   if (state.formed) {
     throw refusedError({
-      message: `another cluster of this name was formed on ${state.formed.formedAt} (id ${state.formed.clusterId}), but the running cluster has id ${formed.clusterId}`,
+      message: `another cluster of this name was formed on ${state.formed.formedAt} (id ${state.formed.clusterId}), but the running cluster has id ${bootstrap.clusterId}`,
       next: 'use the pki/ directory that belongs to the running cluster',
     })
   }
-  return { ...state, formed }
+  return { ...state, formed: bootstrap }
 }
 
-/** Records that the cluster has ended, or returns undefined if none is formed. The `running` members may still run. */
+/** Records that the cluster was removed, or returns undefined if there is none. The `running` members may still run. */
 export function withClosed(
   state: State,
   closedAt: string,
@@ -189,25 +214,29 @@ export function withClosed(
   return { ...rest, closed: [...state.closed, closed] }
 }
 
-/** The same for a cluster that was given up while it was formed, so that `pki/` may not know it yet. */
+/** Like `withClosed`, for a cluster that was given up during its bootstrap, so that `pki/` may not know it yet. */
 export function withAbandoned(state: State, abandoned: State['closed'][number]): State | undefined {
   if (state.formed?.clusterId === abandoned.clusterId) return withClosed(state, abandoned.closedAt, abandoned.members)
   if (state.closed.some(({ clusterId }) => clusterId === abandoned.clusterId)) return undefined
   return { ...state, closed: [...state.closed, abandoned] }
 }
 
-/** Records the formed cluster's members, and drops them from ended clusters. Returns undefined if nothing changes. */
-export function withMembers(state: State, members: readonly RecordedMember[]): State | undefined {
+/**
+ * Records the current cluster's members, and drops them from removed clusters. Returns undefined if nothing changes.
+ */
+export function withRecordedMembers(state: State, members: readonly RecordedMember[]): State | undefined {
   const { formed } = state
   if (formed === undefined) return undefined
-  const kept = withoutEnded(state, (ended) => members.some((member) => isSamePlace(member, ended)))
-  if (JSON.stringify(formed.members) === JSON.stringify(members)) return kept
-  return { ...(kept ?? state), formed: { ...formed, members: [...members] } }
+  const pruned = withoutFormerMembers(state, (formerMember) =>
+    members.some((member) => hasSamePeerAddress(member, formerMember)),
+  )
+  if (JSON.stringify(formed.members) === JSON.stringify(members)) return pruned
+  return { ...(pruned ?? state), formed: { ...formed, members: [...members] } }
 }
 
-/** Returns undefined if no such member is recorded. */
-export function withoutEnded(state: State, isGone: (member: RecordedMember) => boolean): State | undefined {
-  if (!endedMembers(state).some(isGone)) return undefined
+/** Forgets the matching members of removed clusters. Returns undefined if there are none. */
+export function withoutFormerMembers(state: State, isGone: (member: RecordedMember) => boolean): State | undefined {
+  if (!formerMembers(state).some(isGone)) return undefined
   const closed = state.closed.map(({ members = [], ...cluster }) => {
     const others = members.filter((member) => !isGone(member))
     return { ...cluster, ...(others.length === 0 ? {} : { members: others }) }
@@ -215,62 +244,61 @@ export function withoutEnded(state: State, isGone: (member: RecordedMember) => b
   return { ...state, closed }
 }
 
-export function endedMembers({ closed }: Pick<State, 'closed'>): EndedMember[] {
+export function formerMembers({ closed }: Pick<State, 'closed'>): FormerMember[] {
   return closed.flatMap(({ members = [], clusterId, closedAt }) =>
     members.map((member) => ({ ...member, clusterId, closedAt })),
   )
 }
 
 /** Hosts are compared by address, because a new host often gets the name of the old one. */
-export function isSamePlace(one: Pick<RecordedMember, 'peer'>, other: Pick<RecordedMember, 'peer'>): boolean {
+export function hasSamePeerAddress(one: Pick<RecordedMember, 'peer'>, other: Pick<RecordedMember, 'peer'>): boolean {
   return one.peer.address === other.peer.address && one.peer.port === other.peer.port
 }
 
-/** Returns undefined if this is already recorded. */
-export function withLeft(state: State, left: Left): State | undefined {
+/**
+ * Records a host that needs a cleanup, or returns undefined if it is recorded. An earlier host with the same name is
+ * renamed to its address.
+ */
+export function withRemovedHost(state: State, cleanup: RemovedHost): State | undefined {
   const { left: before = [] } = state
-  const isKnown = before.some(({ node, memberId }) => node.name === left.node.name && memberId === left.memberId)
-  if (isKnown) return undefined
-  return { ...state, left: [...before.filter(({ node }) => node.name !== left.node.name), left] }
+  const { name, peer } = cleanup.node
+  if (before.some(({ node, memberId }) => node.peer.address === peer.address && memberId === cleanup.memberId))
+    return undefined
+  const others = before
+    .filter(({ node }) => node.peer.address !== peer.address)
+    .map((each) => (each.node.name === name ? namedByAddress(each) : each))
+  return { ...state, left: [...others, cleanup] }
 }
 
-/** Returns undefined if the member is not recorded. */
-export function withoutLeft(state: State, name: NodeName): State | undefined {
+export function namedByAddress<T extends Pick<RemovedHost, 'node'>>(cleanup: T): T {
+  return { ...cleanup, node: { ...cleanup.node, name: cleanup.node.peer.address } }
+}
+
+/** Returns undefined if no host is recorded at this address. */
+export function withoutRemovedHost(state: State, address: string): State | undefined {
   const { left = [], ...rest } = state
-  const others = left.filter(({ node }) => node.name !== name)
+  const others = left.filter(({ node }) => node.peer.address !== address)
   if (others.length === left.length) return undefined
   return others.length === 0 ? rest : { ...rest, left: others }
 }
 
 export function stateText(state: State): string {
-  const isNewer = state.peerName !== undefined || state.authorities.some(({ kinds }) => kinds !== undefined)
-  const hasSigner = state.requests !== undefined || state.authorities.some(({ isSigner }) => isSigner)
-  return `${JSON.stringify({ ...state, version: hasSigner ? 4 : isNewer ? 3 : 2 }, undefined, 2)}\n`
+  return `${JSON.stringify({ version: pkiVersion, ...state }, undefined, 2)}\n`
 }
 
-export function readState(text: string, path: string, cluster: string): State {
-  const state = parse(text)
-  if ((state?.version === 2 || state?.version === 3 || state?.version === 4) && state.cluster === cluster) return state
-  if (state?.version === 1 && state.cluster === cluster) return fromFirstVersion(state)
-  const message =
-    state?.cluster === undefined
-      ? `${path} is not a valid state file of a cluster`
-      : state.cluster === cluster
-        ? `${path} was written by a newer etcd-deploy`
-        : `${path} belongs to the cluster "${state.cluster}", not to "${cluster}"`
-  throw refusedError({ message })
+export function parsePkiState(text: string, path: string, cluster: string): State {
+  const stored = parse(text)
+  if (stored?.cluster === undefined || !Number.isInteger(stored.version))
+    throw refusedError({ message: `${path} is not a valid state file of a cluster` })
+  if (stored.cluster !== cluster)
+    throw refusedError({ message: `${path} belongs to the cluster "${stored.cluster}", not to "${cluster}"` })
+  return migratePkiState(stored, path)
 }
 
-type AnyState = State | (Omit<State, 'version' | 'ca'> & { version: 1; ca: { current: number } })
-
-function fromFirstVersion({ ca, ...state }: Extract<AnyState, { version: 1 }>): State {
-  return { ...state, version: 2, ca: { issues: ca.current, trusted: [ca.current] } }
-}
-
-function parse(text: string): AnyState | undefined {
+function parse(text: string): StoredPkiState | undefined {
   try {
     const value: unknown = JSON.parse(text)
-    return typeof value === 'object' && value !== null ? (value as AnyState) : undefined
+    return typeof value === 'object' && value !== null ? (value as StoredPkiState) : undefined
   } catch {
     return undefined
   }

@@ -1,7 +1,10 @@
+import { dirname } from 'node:path'
+
 import { DeployError, refusedError } from '#base/errors.ts'
+import type { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Signer } from '#inventory/model.ts'
-import { openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
+import { changeCaPassphrase, openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey } from './certificate.ts'
 import { ClusterRecords } from './cluster-records.ts'
@@ -10,9 +13,10 @@ import { crlFile, stateFile } from './files.ts'
 import { refuseReservedName, withLeaves, type MadeLeaf } from './issue.ts'
 import { makeLeaf, type Leaf, type LeafRequest } from './leaf.ts'
 import { beginRotation, importCa, type NextCa } from './next-ca.ts'
-import { publish, type Files } from './publish.ts'
+import { publish, type PkiFiles } from './publish.ts'
 import { PkiReader } from './reader.ts'
 import { makeCrl } from './revocation/crl.ts'
+import { neededEntries, withRetiredCas, withRetrustedCas } from './revocation/entries.ts'
 import { withRevoked } from './revocation/revocations.ts'
 import { withIssuing, withTrusted } from './rotation.ts'
 import type { PendingRequest } from './signer/pending.ts'
@@ -27,16 +31,19 @@ export type { NextCa } from './next-ca.ts'
 export interface CrlTimes {
   thisUpdate: Date
   nextUpdate: Date
+  /** The earliest clock of the hosts, if they were read. It proves that certificates have expired. */
+  hostsTime?: Date | undefined
 }
 
 /**
- * The certificates of one cluster, and other facts to keep about it. Each change first
- * publishes a new revision, and two processes cannot publish the same one. So no lock is needed, and no process can
- * lose the changes of another.
+ * Changes one cluster's CAs, certificates and revocations in the directory `pki/`. Each change is published as a new
+ * revision, a numbered subdirectory. Two processes cannot publish the same number, so none can overwrite the changes of
+ * another, and no lock is needed. A generation is the number of a CA: each CA rotation leads to the next one.
  */
 export class PkiStore extends PkiReader {
-  /** Gets the certificates of a CA that keeps its key. */
+  /** Gets certificates from a signer: an external CA that signs requests, and does not share its key. */
   readonly signing: Signing
+  /** Other facts about the cluster that `pki/` keeps, such as its ID and its members. */
   readonly records: ClusterRecords = new ClusterRecords(
     () => this.contents.state,
     (change) => this.#changeState(change),
@@ -54,14 +61,23 @@ export class PkiStore extends PkiReader {
     })
   }
 
-  /** Throws if the passphrase is wrong, or if a CA key is missing that is not known to be lost. */
+  /**
+   * Opens the CA keys of the generation that signs the CRL, unless they are known to be lost. Throws if one is missing,
+   * or if the passphrase is wrong.
+   */
   async proveKey(): Promise<void> {
     const { generation } = this.crlSigner
     for (const ca of this.authorities)
       if (ca.generation === generation && ca.isSigner !== true && ca.hasNoKey !== true) await this.#issuer(ca)
   }
 
-  /** Whether a person has brought the answer for this certificate, which `issue` would use. */
+  /** Gives all CA keys the passphrase of this store instead of `old`. Returns false if they have it already. */
+  changePassphrase(old: Secret): Promise<boolean> {
+    const trusted = this.authorities.filter(({ generation }) => this.trusted.includes(generation))
+    return changeCaPassphrase(this.#keys(), old, trusted)
+  }
+
+  /** Whether an external signer has already signed this certificate, so that `issue` would use its stored answer. */
   hasAnswer(request: WantedLeaf): boolean {
     const ca = this.signerCa()
     return ca !== undefined && this.signing.hasAnswer(request, ca)
@@ -80,28 +96,38 @@ export class PkiStore extends PkiReader {
   /** Issues all requested certificates or none, with the CA's key or through its signer. Older ones stay stored. */
   async issue(
     requests: readonly (LeafRequest & { name: string })[],
-    ca = this.#generationOf(requests),
+    generation = this.#generationOf(requests),
   ): Promise<(StoredLeaf & Leaf)[]> {
-    if (!this.trusted.includes(ca)) {
-      throw new DeployError({ message: `the CA of generation ${ca} cannot sign certificates: hosts do not trust it` })
+    if (!this.trusted.includes(generation)) {
+      throw new DeployError({
+        message: `the CA of generation ${generation} cannot sign certificates: hosts do not trust it`,
+      })
     }
     refuseReservedName(this.contents.state.cluster, requests)
     const made: MadeLeaf[] = []
     const answered: PendingRequest[] = []
-    for (const [authority, own] of Map.groupBy(requests, ({ kind }) => this.authority(ca, kind))) {
+    for (const [authority, authorityRequests] of Map.groupBy(requests, ({ kind }) =>
+      this.authority(generation, kind),
+    )) {
       if (authority.isSigner === true) {
-        for (const { wanted, settles, certificate, key, requested } of await this.signing.sign(own, authority)) {
+        for (const { wanted, settles: fulfilledRequests, certificate, key, requested } of await this.signing.sign(
+          authorityRequests,
+          authority,
+        )) {
+          // `clamped` marks a certificate whose lifetime we have cut to that of its CA. A signer decides that itself.
           made.push({ request: wanted, leaf: { certificate, key, requested, clamped: false } })
-          answered.push(...settles)
+          answered.push(...fulfilledRequests)
         }
         continue
       }
       const issuer = await this.#issuer(authority)
       made.push(
-        ...(await Promise.all(own.map(async (request) => ({ request, leaf: await makeLeaf(issuer, request) })))),
+        ...(await Promise.all(
+          authorityRequests.map(async (request) => ({ request, leaf: await makeLeaf(issuer, request) })),
+        )),
       )
     }
-    return this.#change(async (contents) => withLeaves(contents, { ca, made, answered }))
+    return this.#change(async (contents) => withLeaves(contents, { ca: generation, made, answered }))
   }
 
   /**
@@ -112,12 +138,18 @@ export class PkiStore extends PkiReader {
     return this.#change((contents) => beginRotation(contents, request, this.#keys(), this.signing.signer))
   }
 
-  /** A whole rotation in one revision. No host may have a certificate of the present CA. */
+  /**
+   * Replaces the CA in one revision, without the stages of a rotation. No host may have a certificate of the present
+   * CA.
+   */
   async replaceUnusedCa(request: NextCa): Promise<void> {
     await this.#change(async (contents) => {
-      const begun = await beginRotation(contents, request, this.#keys(), this.signing.signer)
-      const ca = { issues: begun.result, trusted: [begun.result] }
-      return { ...begun, contents: begun.contents && { ...begun.contents, state: { ...begun.contents.state, ca } } }
+      const rotation = await beginRotation(contents, request, this.#keys(), this.signing.signer)
+      const generations = { issues: rotation.result, trusted: [rotation.result] }
+      return {
+        ...rotation,
+        contents: rotation.contents && { ...rotation.contents, state: { ...rotation.contents.state, ca: generations } },
+      }
     })
   }
 
@@ -131,13 +163,22 @@ export class PkiStore extends PkiReader {
     await this.#changeState((state) => withTrusted(state, generations))
   }
 
+  /** Call it once no running member trusts a former CA. The next CRL then omits the revocations of those CAs. */
+  async retireFormerCas(): Promise<void> {
+    await this.#changeState(withRetiredCas)
+  }
+
+  /**
+   * Records how far the cluster has come in reserving a common name for its peer certificates: `issued` means that new
+   * ones get the name, and `required` that members admit no other.
+   */
   async setPeerName(peerName: PeerNameStage): Promise<void> {
     await this.#changeState((state) => (state.peerName === peerName ? undefined : { ...state, peerName }))
   }
 
   /** Imports the CA of another tool as the target of a rotation. Returns its generation. */
-  async importCa(ca: KeyPair): Promise<number> {
-    return this.#change((contents) => importCa(contents, ca, this.#keys()))
+  async importCa(keyPair: KeyPair): Promise<number> {
+    return this.#change((contents) => importCa(contents, keyPair, this.#keys()))
   }
 
   /** Publishes a new CRL. Returns false if everything was revoked before. */
@@ -157,10 +198,13 @@ export class PkiStore extends PkiReader {
     }))
   }
 
-  /** A revision has certificates of only one generation. */
+  /**
+   * The generation that signs these requests. Normally that is the issuing one, but if its key is lost, clients may get
+   * the next one. One call of `issue` uses a single generation, so if the requests differ, the issuing one is used.
+   */
   #generationOf(requests: readonly Pick<IssuedLeaf, 'name' | 'kind'>[]): number {
-    const [only = this.generation, other] = new Set(requests.map((request) => this.generationFor(request)))
-    return other === undefined ? only : this.generation
+    const [first = this.generation, second] = new Set(requests.map((request) => this.generationFor(request)))
+    return second === undefined ? first : this.generation
   }
 
   async #issuer(ca: StoredCa): Promise<KeyPair> {
@@ -181,10 +225,16 @@ export class PkiStore extends PkiReader {
     return { folder: this.folder, places: this.authorities, passphrase: this.#passphrase }
   }
 
-  /** Any CA may sign the list, as etcd checks only the serials. The store's revision is the number of the list. */
-  async #signedCrl(contents: Contents, state: State, times: CrlTimes): Promise<Omit<Changed<never>, 'result'>> {
+  /** Signs a new CRL, numbered by the store's revision. Any CA may sign it, as etcd checks only the serials. */
+  async #signedCrl(
+    contents: Contents,
+    nextState: State,
+    { hostsTime, ...times }: CrlTimes,
+  ): Promise<Omit<Changed<never>, 'result'>> {
+    const state = { ...nextState, ...(hostsTime && { hostsTime: hostsTime.toISOString() }) }
     const number = state.revision + 1
-    const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
+    const entries = neededEntries(this.folder, contents, state, times.thisUpdate)
+    const revoked = entries.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
     const crl = await makeCrl(await this.#issuer(this.crlSigner), { ...times, revoked, number })
     return { contents: { ...contents, crl, state: { ...state, crl: number } }, files: { [crlFile]: crl } }
   }
@@ -196,21 +246,39 @@ export class PkiStore extends PkiReader {
     })
   }
 
-  /** Runs changes one after another. If `contents` is undefined, there is nothing to write. */
+  /** Runs changes one after another, and publishes each. A change that returns no `contents` has nothing to write. */
   async #change<T>(change: (contents: Contents) => Promise<Changed<T>>): Promise<T> {
     const turn = this.#queue.then(async () => {
-      const { contents, files, result } = await change(this.contents)
+      const { contents, files, result } = await this.#withCrlForRetrustedCas(await change(this.contents))
       if (contents) this.contents = await this.#publish(contents, files)
       return result
     })
+    // A failed change must not fail the later ones. Its own caller still gets the error.
     this.#queue = turn.catch(() => undefined)
     return turn
   }
 
-  async #publish(contents: Contents, files: Files): Promise<Contents> {
+  /**
+   * If a change trusts a retired CA again, adds a CRL with that CA's revocations to the same revision, so that no host
+   * gets the CA without them.
+   */
+  async #withCrlForRetrustedCas<T>(changed: Changed<T>): Promise<Changed<T>> {
+    const state = changed.contents && withRetrustedCas(changed.contents.state)
+    if (changed.contents === undefined || state === undefined) return changed
+    const times = { thisUpdate: new Date(), nextUpdate: this.crlNextUpdate }
+    const { contents, files } = await this.#signedCrl(changed.contents, state, times)
+    return { ...changed, contents, files: { ...changed.files, ...files } }
+  }
+
+  async #publish(contents: Contents, files: PkiFiles): Promise<Contents> {
     const state = { ...contents.state, revision: this.revision + 1 }
     const leaves = leavesOf(this.folder, state, contents.leaves)
-    const published = await publish(this.folder, String(state.revision), { ...files, [stateFile]: stateText(state) })
+    const published = await publish(
+      this.folder,
+      String(state.revision),
+      { ...files, [stateFile]: stateText(state) },
+      dirname(this.folder),
+    )
     if (published === 'published') return { ...contents, state, leaves }
     throw new DeployError({
       message: `another run has changed ${this.folder} since this one read it`,

@@ -5,10 +5,11 @@ import { dirname, join } from 'node:path'
 import { DeployError } from '#base/errors.ts'
 
 /**
- * Refuses a directory that a command would write to only after it has changed hosts. Writes a file, because permissions
- * show neither a full disk nor a read-only mount. For a missing directory, the nearest existing parent counts.
+ * Refuses a directory that cannot be written, so that a command fails before it changes hosts and not afterwards. It
+ * writes a test file, because permissions show neither a full disk nor a read-only mount. For a missing directory, the
+ * nearest existing parent counts. `contents` describes for the message what the command would write.
  */
-export function refuseUnwritable(folder: string, contents: string): void {
+export function refuseUnwritablePki(folder: string, contents: string): void {
   const existing = nearestExisting(folder)
   // pki/ removes files with this prefix if a killed run has left them.
   const path = join(existing, `.new-${randomBytes(6).toString('hex')}`)

@@ -2,7 +2,7 @@ import { DeployError, exitCode } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 
 /** An error without a cause, because nothing about a key or its passphrase may get into a log. */
-export function wrongPassphrase(passphrase: Secret, reason: string): DeployError {
+export function wrongCaPassphrase(passphrase: Secret, reason: string): DeployError {
   return new DeployError({
     code: 'passphrase-wrong',
     message: `${passphrase.reveal() === '' ? 'empty' : 'wrong'} passphrase: ${reason}`,

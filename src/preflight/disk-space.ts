@@ -7,29 +7,34 @@ import { pathKey } from '#inventory/paths/path-key.ts'
 import { systemPaths } from '#inventory/paths/path-presets.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
-/** Checks the free space and the type of the file systems that hold the data. */
+/**
+ * Checks the free space and the type of the file systems that hold the data, and the space for the binaries.
+ * `hostState.formed` is set if a cluster has been bootstrapped on the host, so that its member has data already.
+ */
 export function spaceProblems(
   cluster: Cluster,
   { name }: Node,
-  on: ReachedHost,
+  hostState: ReachedHost,
   observed: { hasQuorum: boolean },
 ): Problem[] {
-  return [...on.space].flatMap(([path, { freeKiB, fileSystem, freeInodes = Infinity }]) => {
-    if (path === cluster.paths.bin) return areInstalled(cluster, on) ? [] : binarySpace(name, path, freeKiB)
+  return [...hostState.space].flatMap(([path, { freeKiB, fileSystem, freeInodes = Infinity }]) => {
+    // Binaries that the user has installed need no further space.
+    if (path === cluster.paths.bin) return areInstalled(cluster, hostState) ? [] : binarySpace(name, path, freeKiB)
     const problems: Problem[] = []
-    if (freeKiB < neededMiB(on) * 1024) {
+    if (freeKiB < neededMiB(hostState) * 1024) {
       const facts = {
         code: 'disk-full',
-        message: `${Math.round(freeKiB / 1024)} MiB are free for ${path}; at least ${neededMiB(on)} are needed`,
+        message: `${Math.round(freeKiB / 1024)} MiB are free for ${path}; at least ${neededMiB(hostState)} are needed`,
         tried: `df ${path}`,
         next: [
-          ...(observed.hasQuorum ? copiesToDelete(name, path, on) : []),
-          on.formed === undefined
+          ...(observed.hasQuorum ? copiesToDelete(name, path, hostState) : []),
+          hostState.formed === undefined
             ? `free space, or set ${pathKey(cluster, name, 'data')} to a larger disk`
             : 'free space, or make the disk larger',
         ],
       }
-      problems.push(on.process === undefined ? errorOn(name, facts) : warningOn(name, facts))
+      // Too little space is an error, but only a warning if the member is running already.
+      problems.push(hostState.process === undefined ? errorOn(name, facts) : warningOn(name, facts))
     }
     // A full disk of XFS or ZFS also has no free inodes, and needs no second message.
     if (problems.length === 0 && freeInodes < neededInodes)
@@ -57,9 +62,10 @@ export function spaceProblems(
         tried: `stat -f ${path}`,
         next: `mount a disk there, or set ${pathKey(cluster, name, 'data')} to one; only for a throwaway cluster, set it to another directory in memory`,
       }
-      // Another path, or a tmpfs mounted just there, is the user's choice. An existing cluster must stay repairable.
-      const isChosen = path !== systemPaths.data || on.mounts.includes(path)
-      const isNew = on.formed === undefined && on.process === undefined && !observed.hasQuorum
+      // Refuse only a new cluster that would be in memory by accident. A path other than the default, or a tmpfs
+      // mounted exactly there, is the user's choice. An existing cluster must stay repairable.
+      const isChosen = path !== systemPaths.data || hostState.mounts.includes(path)
+      const isNew = hostState.formed === undefined && hostState.process === undefined && !observed.hasQuorum
       problems.push(
         isNew && !isChosen ? errorOn(name, { ...facts, exitCode: exitCode.refused }) : warningOn(name, facts),
       )
@@ -68,7 +74,7 @@ export function spaceProblems(
   })
 }
 
-/** The space for etcd, etcdctl and etcdutl is only read if the host lacks them. */
+/** Checks the space for etcd, etcdctl and etcdutl. A host reports that space only if it lacks them. */
 function binarySpace(host: NodeName, path: string, freeKiB: number): Problem[] {
   if (freeKiB >= binariesMiB * 1024) return []
   return [
@@ -86,7 +92,10 @@ export const binariesMiB = 80
 /** A member has about 20 files, and a repair keeps the previous ones. */
 const neededInodes = 100
 
-/** `member replace` and `down` keep the previous data. While the cluster has quorum, it is not needed. */
+/**
+ * Advises deleting the earlier data that `member replace` and `down` have kept under names such as `member.removed`.
+ * While the cluster has quorum, that data is not needed.
+ */
 function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost): string[] {
   const copies = dataEntries.filter((entry) => /^member\.[\w.-]+$/.test(entry)).map((entry) => `${path}/${entry}`)
   return copies.length === 0
@@ -96,7 +105,7 @@ function copiesToDelete(host: string, path: string, { dataEntries }: ReachedHost
 
 export const networkFileSystems = new Set(['nfs', 'nfs4', 'cifs', 'smb2', 'fuseblk', 'ceph', 'gluster'])
 
-/** A full disk stops etcd. A member that already has data needs space for only two more WAL files. */
+/** The free space that the data needs. Once the cluster is bootstrapped, room for two more WAL files is enough. */
 function neededMiB({ formed }: ReachedHost): number {
   return formed === undefined ? 512 : 128
 }

@@ -10,59 +10,71 @@ import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/sta
  * With etcd's auth on, every request needs a user. etcd-deploy is the user root, by the CN of its client certificate or
  * by `auth.root.password`. One host reports the problem, but it applies to the whole cluster.
  */
-export function authProblems(cluster: Cluster, observed: ObservedState): Problem[] {
-  const found = reachedHosts(observed).find(([, on]) => lacksLogin(on) || needsUndeclared(cluster, on))
-  if (found === undefined) return []
-  const [host, on] = found
-  const answered = on.etcd?.trouble.split('\n').at(-1) ?? ''
-  const refused = on.found === undefined ? {} : { exitCode: exitCode.refused }
-  return [errorOn(host, { tried: 'read a key through the member', answered, ...refused, ...factsOf(cluster, on) })]
+export function etcdAuthProblems(cluster: Cluster, observed: ObservedState): Problem[] {
+  const withoutLogin = reachedHosts(observed).find(
+    ([, hostState]) => lacksLogin(hostState) || needsUndeclaredLogin(cluster, hostState),
+  )
+  if (withoutLogin === undefined) return []
+  const [host, hostState] = withoutLogin
+  const answered = hostState.etcd?.trouble.split('\n').at(-1) ?? ''
+  // `found` is set for a member that another tool has set up.
+  const exitCodeFact = hostState.found === undefined ? {} : { exitCode: exitCode.refused }
+  return [
+    errorOn(host, {
+      tried: 'read a key through the member',
+      answered,
+      ...exitCodeFact,
+      ...loginFailure(cluster, hostState),
+    }),
+  ]
 }
 
-/** Throws the problem, for commands that only read. */
+/** Throws the error of `etcdAuthProblems` if a member has refused the login. For commands that only read. */
 export function refuseWithoutLogin(cluster: Cluster, observed: ObservedState): void {
-  if (!reachedHosts(observed).some(([, on]) => lacksLogin(on))) return
-  for (const { error } of authProblems(cluster, observed)) throw error
+  if (!reachedHosts(observed).some(([, hostState]) => lacksLogin(hostState))) return
+  for (const { error } of etcdAuthProblems(cluster, observed)) throw error
 }
 
 /**
- * Whether the member needs a login that the inventory lacks. A password on the host is not enough, as the timers would
- * lose it. Without quorum, the sign is a member that has no alarm but rejects all reads (since 3.5.30 and 3.6.11, also
- * requests for its status).
+ * Whether the member needs a login that the inventory does not declare. A password that is only on the host is not
+ * enough, as the timers would lose it. Without quorum, such a member is recognised because it has no alarm but rejects
+ * all reads (since 3.5.30 and 3.6.11, also requests for its status).
  */
-function needsUndeclared(cluster: Cluster, { etcd }: ReachedHost): boolean {
+function needsUndeclaredLogin(cluster: Cluster, { etcd }: ReachedHost): boolean {
   if (logsInByCertificate(cluster) || cluster.auth?.root !== undefined || etcd === undefined) return false
   return etcd.login !== undefined || (etcd.refusesReads === true && (etcd.status?.errors ?? []).length === 0)
 }
 
-function factsOf(cluster: Cluster, { etcd, found }: ReachedHost): ErrorFacts {
+function loginFailure(cluster: Cluster, { etcd, found: unmanagedMember }: ReachedHost): ErrorFacts {
   const source = cluster.auth?.root?.password
-  if (source === undefined) return undeclared(cluster, found !== undefined)
+  if (source === undefined) return undeclaredLoginFailure(cluster, unmanagedMember !== undefined)
+  // The reset restarts members, and a cluster of one or two has no quorum meanwhile.
   const reset = suggest`auth enable --reset-root ${cluster.nodes.length < 3 && '--allow-downtime'}`
   // Only a member that etcd-deploy has set up can be restarted.
-  const forgotten =
-    found === undefined
+  const ifForgotten =
+    unmanagedMember === undefined
       ? [`if it is forgotten, ${provide(source, 'a new one')}, and set that, which loses no data: ${reset}`]
       : []
   if (etcd?.login?.kind === 'wrong')
     return {
       code: 'root-password-wrong',
       message: 'etcd rejects the password of its user root',
-      next: [`${provide(source, 'the password that etcd has now')}, then run the same command again`, ...forgotten],
+      next: [`${provide(source, 'the password that etcd has now')}, then run the same command again`, ...ifForgotten],
     }
   return {
     code: 'root-password-missing',
     message: "etcd's auth is on, but the password of its user root is neither at hand nor on the hosts",
-    next: [`${provide(source, 'it')}, then run the same command again`, ...forgotten],
+    next: [`${provide(source, 'it')}, then run the same command again`, ...ifForgotten],
   }
 }
 
-function undeclared(cluster: Cluster, isFound: boolean): ErrorFacts {
+/** Explains why the certificate is not enough as a login, if the inventory has no password of root. */
+function undeclaredLoginFailure(cluster: Cluster, isUnmanaged: boolean): ErrorFacts {
   const { mode } = cluster.tls
   const code = 'auth-without-certificate'
   const add = "add the password of root to the inventory: auth: { root: { password: { env: 'ETCD_ROOT_PASSWORD' } } }"
   const disable = 'or disable auth during the change: etcdctl --user root auth disable'
-  if (isFound && logsInByCertificate(cluster))
+  if (isUnmanaged && logsInByCertificate(cluster))
     return {
       code,
       message: "etcd's auth is on, and the host has no certificate with the common name root",

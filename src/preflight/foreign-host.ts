@@ -7,16 +7,16 @@ import { checkForeignData } from './data/other-cluster.ts'
 
 /** Reasons not to create a member on a host: another etcd runs there, or has data there. */
 export function checkHostIsFree(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
-  const on = reached(observed, node.name)
-  if (on === undefined) return []
-  const traces = checkForeignTraces(cluster, node.name, on)
-  const running = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, on)
-  return running.length > 0 ? running : checkForeignData(cluster, node.name, on, clusterIdOf(observed))
+  const hostState = reached(observed, node.name)
+  if (hostState === undefined) return []
+  const traces = checkForeignTraces(cluster, node.name, hostState)
+  const running = traces.length > 0 ? traces : checkOtherEtcd(cluster, node, hostState)
+  return running.length > 0 ? running : checkForeignData(cluster, node.name, hostState, clusterIdOf(observed))
 }
 
 /** The cluster ID that a healthy member reports or a host has recorded. */
 function clusterIdOf(observed: ObservedState): string | undefined {
-  const hosts = reachedHosts(observed).map(([, on]) => on)
+  const hosts = reachedHosts(observed).map(([, hostState]) => hostState)
   return (
     hosts.find(({ etcd }) => etcd?.healthy === true)?.etcd?.clusterId ??
     hosts.find(({ formed }) => formed !== undefined)?.formed?.clusterId

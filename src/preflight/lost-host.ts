@@ -2,15 +2,19 @@ import { suggest, words } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { hasQuorum, learnersLeft } from '#observe/members.ts'
+import { hasQuorum, remainingLearners } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isQuorumLost, lostHosts, recoverAdvice } from './quorum/lost.ts'
 import { repairLine } from './repairs.ts'
 import { startAdvice } from './start-advice.ts'
-import { repairsNow } from './unfinished.ts'
+import { admittedRepairs } from './unfinished.ts'
 
-/** Returns advice for a formed cluster with an unreadable host. If no host answers, the addresses probably changed. */
-export function waysWithout(cluster: Cluster, name: NodeName, observed: ObservedState): string[] {
+/**
+ * Returns advice for an existing cluster in which the host `name` is unreachable, or none if its member is probably
+ * alive. A host counts as lost if nothing answers at its SSH address, and no member is connected to its member. If all
+ * hosts look like that, their addresses have probably changed.
+ */
+export function unreachableHostAdvice(cluster: Cluster, name: NodeName, observed: ObservedState): string[] {
   if (!mayBeLost(cluster, name, observed)) return []
   const lost = lostHosts(cluster, observed)
   if (lost.length === cluster.nodes.length)
@@ -19,7 +23,7 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
       `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --gone ${lost.join(',')} --from SNAPSHOT`}`,
     ]
   if (isQuorumLost(cluster, observed)) return [recoverAdvice(lost)]
-  const repairs = repairsNow(cluster, name, observed).map(repairLine).join(', or ')
+  const repairs = admittedRepairs(cluster, name, observed).map(repairLine).join(', or ')
   if (repairs === '') return []
   if (hasQuorum(cluster, observed)) return [`if the host is permanently lost: ${repairs}`]
   const { names, line } = startAdvice(cluster, observed)
@@ -35,20 +39,26 @@ export function waysWithout(cluster: Cluster, name: NodeName, observed: Observed
  */
 export function lostQuorumProblems(cluster: Cluster, observed: ObservedState, voters?: readonly NodeName[]): Problem[] {
   const lost = lostHosts(cluster, observed)
-  const isFormed = learnersLeft(observed) > 0 || reachedHosts(observed).some(([, { formed }]) => formed !== undefined)
+  // Only a cluster that exists can lose its quorum. A running learner proves that it exists, and so does a host's
+  // marker of the bootstrap (`formed`).
+  const isFormed =
+    remainingLearners(observed) > 0 || reachedHosts(observed).some(([, { formed }]) => formed !== undefined)
   if (!isFormed || !isQuorumLost(cluster, observed, voters)) return []
   return [
     warningOn(lost.join(', '), { message: 'the other members are too few for a quorum', next: recoverAdvice(lost) }),
   ]
 }
 
-/** The command that forms a new cluster, with the data of `from` or else with the newest. `alsoGone`: members without a node. */
+/**
+ * The `recover` command that bootstraps a new cluster, with the data of `from` or else with the newest. `alsoGone` adds
+ * members without a node to `--gone`.
+ */
 export function recoverLine(
   cluster: Cluster,
   observed: ObservedState,
   from?: NodeName,
   alsoGone: readonly string[] = [],
 ): string {
-  const gone = [...lostHosts(cluster, observed), ...alsoGone]
-  return suggest`recover ${gone.length > 0 && words`--gone ${gone.join(',')}`} ${from !== undefined && words`--from ${from}`}`
+  const deadHosts = [...lostHosts(cluster, observed), ...alsoGone]
+  return suggest`recover ${deadHosts.length > 0 && words`--gone ${deadHosts.join(',')}`} ${from !== undefined && words`--from ${from}`}`
 }

@@ -5,10 +5,10 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
 /** With `binaries.installed`, etcd-deploy pushes no binaries, so a member without them would fail at its next start. */
-export function missingBinaries(cluster: Cluster, { name }: Node, on: ReachedHost): Problem[] {
-  if (!areInstalled(cluster, on)) return []
-  const at = layoutOf(cluster)
-  const missing = [at.etcd, at.etcdctl].filter((path) => !on.files.has(path))
+export function missingBinaries(cluster: Cluster, { name }: Node, hostState: ReachedHost): Problem[] {
+  if (!areInstalled(cluster, hostState)) return []
+  const layout = layoutOf(cluster)
+  const missing = [layout.etcd, layout.etcdctl].filter((path) => !hostState.files.has(path))
   if (missing.length === 0) return []
   return [
     errorOn(name, {

@@ -4,19 +4,25 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { hasLostData } from '#observe/member-state.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { dataGone } from './data/missing.ts'
+import { missingDataError } from './data/missing.ts'
 
 /** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
-export function missingUnits(cluster: Cluster, observed: ObservedState, on?: ReadonlySet<NodeName>): Problem[] {
+export function missingUnits(
+  cluster: Cluster,
+  observed: ObservedState,
+  selectedNodes?: ReadonlySet<NodeName>,
+): Problem[] {
   const { service } = cluster
-  const unloaded = reachedHosts(observed).filter(([host, { unit }]) => !unit.loaded && on?.has(host) !== false)
+  const unloaded = reachedHosts(observed).filter(
+    ([host, { unit }]) => !unit.loaded && selectedNodes?.has(host) !== false,
+  )
   // `up` would refuse a member that has lost its data.
   const lost = unloaded.filter(([host]) => hasLostData(cluster, host, observed))
   const units = unloaded.filter((each) => !lost.includes(each))
   const masked = units.filter(([, { unit }]) => unit.isMasked === true).map(([host]) => host)
   const missing = units.map(([host]) => host).filter((host) => !masked.includes(host))
   return [
-    ...lost.flatMap(([name, host]) => dataGone(cluster, name, host, { observed })),
+    ...lost.flatMap(([name, host]) => missingDataError(cluster, name, host, { observed })),
     ...problemOn(
       missing,
       { message: `etcd is not installed: there is no ${service.name}.service on the host` },

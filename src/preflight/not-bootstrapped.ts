@@ -1,8 +1,8 @@
 import { refusedError, type DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 
-/** `narrowed`: the command was given `--on`. */
-export function notFormed(narrowed: boolean): DeployError {
+/** The refusal for a run that must not bootstrap a cluster. `narrowed` means that the command was given `--on`. */
+export function notBootstrapped(narrowed: boolean): DeployError {
   if (!narrowed)
     return refusedError({
       message: 'there is no cluster yet',

@@ -10,19 +10,24 @@ import type { ReachedHost } from '#observe/state.ts'
 import { checkForeignFiles } from './foreign-files.ts'
 import { restrictionProblems } from './restricted-mounts.ts'
 
-/** Refuses if our paths contain files of others. */
-export function pathProblems(all: Cluster, { name }: Node, on: ReachedHost): Problem[] {
-  const cluster = clusterOn(all, name)
+/**
+ * Checks that `up`, the command that sets up members, can use this node's paths: no symbolic links, no restricted
+ * mounts, no files of others. `clusterOn` applies the node's own paths.
+ */
+export function pathProblems(inventory: Cluster, { name }: Node, hostState: ReachedHost): Problem[] {
+  const cluster = clusterOn(inventory, name)
   return [
-    ...maskedUnit(cluster, name, on),
-    ...noDirectory(cluster, name, on),
-    ...linkInMember(cluster, name, on),
-    ...restrictionProblems(cluster, name, on),
-    ...checkForeignFiles(cluster, name, on),
+    ...maskedUnit(cluster, name, hostState),
+    ...noDirectory(cluster, name, hostState),
+    ...linkInMember(cluster, name, hostState),
+    ...restrictionProblems(cluster, name, hostState),
+    ...checkForeignFiles(cluster, name, hostState),
   ]
 }
 
-/** An administrator may have masked it to keep the member from starting. */
+/**
+ * Warns that `up` will unmask the unit, because an administrator may have masked it to keep the member from starting.
+ */
 function maskedUnit({ service }: Cluster, name: NodeName, { unit }: ReachedHost): Problem[] {
   if (unit.isMasked !== true) return []
   return [
@@ -34,21 +39,24 @@ function maskedUnit({ service }: Cluster, name: NodeName, { unit }: ReachedHost)
   ]
 }
 
-/** `up` would replace a program that others may use. */
-export function foreignWrapper(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {
-  const at = layoutOf(cluster)
-  if (ownershipOf(cluster, on, 'wrapper').kind !== 'foreign') return []
+/**
+ * Refuses if another program is at the path of our wrapper script for etcdctl. `up` would replace it, and others may
+ * use it.
+ */
+export function foreignWrapper(cluster: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
+  const layout = layoutOf(cluster)
+  if (ownershipOf(cluster, hostState, 'wrapper').kind !== 'foreign') return []
   return refusalOn(name, {
     code: 'foreign-file',
-    message: `${at.wrapper} already exists and was not created by etcd-deploy`,
-    tried: `read ${at.wrapper}`,
+    message: `${layout.wrapper} already exists and was not created by etcd-deploy`,
+    tried: `read ${layout.wrapper}`,
     next: 'rename it if no program needs it, or set paths.wrapper to another directory; up installs a wrapper at this path that sets endpoints and certificate',
   })
 }
 
-function noDirectory({ paths }: HostCluster, name: NodeName, on: ReachedHost): Problem[] {
+function noDirectory({ paths }: HostCluster, name: NodeName, hostState: ReachedHost): Problem[] {
   return [paths.bin, paths.config, paths.data, paths.wal, `${paths.data}/member`].flatMap((path) => {
-    const observed = path === undefined ? undefined : on.files.get(path)
+    const observed = path === undefined ? undefined : hostState.files.get(path)
     if (path === undefined || observed === undefined || observed.type === 'directory') return []
     if (observed.type !== 'link')
       return [
@@ -73,14 +81,14 @@ function noDirectory({ paths }: HostCluster, name: NodeName, on: ReachedHost): P
 }
 
 /**
- * The advice is a copy and no mount: `member replace` renames `member`, so a mount inside it would put the old log over
- * the new one at the next boot.
+ * Refuses a symbolic link for `snap` or `wal`. The advice is to copy the files, not to mount them: `member replace`
+ * renames `member`, so a mount inside it would put the old log over the new one at the next boot.
  */
-function linkInMember({ paths, service }: HostCluster, name: NodeName, on: ReachedHost): Problem[] {
-  const [stop, start] = aroundCopy(service.name, on)
+function linkInMember({ paths, service }: HostCluster, name: NodeName, hostState: ReachedHost): Problem[] {
+  const [stop, start] = stopAndStartCommands(service.name, hostState)
   return ['snap', 'wal'].flatMap((part) => {
     const path = `${paths.data}/member/${part}`
-    if (on.files.get(path)?.type !== 'link') return []
+    if (hostState.files.get(path)?.type !== 'link') return []
     return [
       errorOn(name, {
         message: `${path} is a symbolic link, and the unit does not let etcd write to its target`,
@@ -95,24 +103,34 @@ function linkInMember({ paths, service }: HostCluster, name: NodeName, on: Reach
   })
 }
 
-/** Only its previous tool stops and starts a member that is not converted yet. */
-function aroundCopy(service: string, { found }: ReachedHost): [string, string] {
-  if (found === undefined) return [`systemctl stop ${service}`, '']
-  if (found.starter.kind !== 'unit') return ['stop etcd', '; start etcd']
-  return [`systemctl stop '${found.starter.name}'`, ` && systemctl start '${found.starter.name}'`]
+/**
+ * Returns the command that stops the member, and a suffix that starts it again. The suffix is empty if etcd-deploy runs
+ * the member, because `up` then starts it.
+ */
+function stopAndStartCommands(service: string, { found: unmanagedMember }: ReachedHost): [string, string] {
+  if (unmanagedMember === undefined) return [`systemctl stop ${service}`, '']
+  if (unmanagedMember.starter.kind !== 'unit') return ['stop etcd', '; start etcd']
+  return [`systemctl stop '${unmanagedMember.starter.name}'`, ` && systemctl start '${unmanagedMember.starter.name}'`]
 }
 
 /**
- * Refuses to set a member up in somebody else's directory. One that has held a member is ours: etcd uses only `member`
- * there. The data of a package, and hidden files, such as those of a home directory, prove no other use.
+ * Refuses to set up a member in a directory that another program uses. A directory that has held a member is accepted,
+ * as etcd uses only `member` there. The data of a package and hidden files, such as those of a home directory, do not
+ * count as another use.
  */
-export function checkDataDirectory(all: Cluster, name: NodeName, on: ReachedHost): Problem[] {
-  const cluster = clusterOn(all, name)
+export function checkDataDirectory(inventory: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
+  const cluster = clusterOn(inventory, name)
   const { paths } = cluster
-  if (archivedDataOf(cluster, { ...on, walEntries: [] }).length > 0 || pathsInUse(cluster, on)?.data === paths.data)
+  if (
+    // The directory has held a member if our unit uses it, or if it has old data that a command has moved aside. Old
+    // data in a separate WAL directory (`walEntries`) says nothing about this one.
+    archivedDataOf(cluster, { ...hostState, walEntries: [] }).length > 0 ||
+    pathsInUse(cluster, hostState)?.data === paths.data
+  )
     return []
-  const isOfPackage = (entry: string): boolean => entry === 'default' && (on.packages ?? []).length > 0
-  const entries = on.dataEntries.filter(
+  // Debian's package keeps its data in the subdirectory `default`.
+  const isOfPackage = (entry: string): boolean => entry === 'default' && (hostState.packages ?? []).length > 0
+  const foreignEntries = hostState.dataEntries.filter(
     (entry) =>
       entry !== 'lost+found' &&
       !entry.startsWith('.') &&
@@ -121,13 +139,13 @@ export function checkDataDirectory(all: Cluster, name: NodeName, on: ReachedHost
       !entry.startsWith('member.') &&
       !`${paths.wal}/`.startsWith(`${paths.data}/${entry}/`),
   )
-  const isFolder = on.files.get(paths.data)?.type === 'directory'
-  if (!isFolder || entries.length === 0 || on.files.has(`${paths.data}/member`)) return []
+  const isFolder = hostState.files.get(paths.data)?.type === 'directory'
+  if (!isFolder || foreignEntries.length === 0 || hostState.files.has(`${paths.data}/member`)) return []
   return refusalOn(name, {
     code: 'data-directory-used',
     message: `${paths.data} contains files that are not etcd's`,
     tried: `look into ${paths.data}`,
-    answered: entries.slice(0, 10).join(', '),
+    answered: foreignEntries.slice(0, 10).join(', '),
     next: `set ${pathKey(cluster, name, 'data')} to an empty directory, or move these files`,
   })
 }
@@ -138,10 +156,10 @@ export function checkDataDirectory(all: Cluster, name: NodeName, on: ReachedHost
  * directory becomes one.
  */
 export function mountInsteadOfLink(path: string, data: string): string {
-  const find = `t=$(cd ${path} && pwd -P)`
-  const mount = (target: string, place: string): string =>
-    `echo "${target} ${place} none bind 0 0" >>/etc/fstab && mount ${place}`
-  if (path !== `${data}/member`) return `${find} && rm ${path} && mkdir ${path} && ${mount('$t', path)}`
+  const findTarget = `t=$(cd ${path} && pwd -P)`
+  const mount = (target: string, mountPoint: string): string =>
+    `echo "${target} ${mountPoint} none bind 0 0" >>/etc/fstab && mount ${mountPoint}`
+  if (path !== `${data}/member`) return `${findTarget} && rm ${path} && mkdir ${path} && ${mount('$t', path)}`
   const parent = `mkdir -m 700 $t.d && chown --reference=${data} $t.d`
-  return `${find} && ${parent} && mv $t $t.d/member && rm ${path} && ${mount('$t.d', data)}`
+  return `${findTarget} && ${parent} && mv $t $t.d/member && rm ${path} && ${mount('$t.d', data)}`
 }

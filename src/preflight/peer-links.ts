@@ -1,9 +1,9 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
 import { asWarnings, errorOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { isHealthy, isLeader } from '#observe/members.ts'
 import { listedUrls, type FailedLink } from '#observe/network/failed-links.ts'
 import { openingCommand } from '#observe/network/firewall.ts'
@@ -12,12 +12,19 @@ import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#ob
 import { leadsBack } from './addresses/loopback.ts'
 import { peerNameProblems } from './addresses/peer-names.ts'
 
+/**
+ * A link is the connection from one host to the peer port of another. Whether a failed link is an error or a warning
+ * depends on what the run is about to do, which this describes.
+ */
 export interface LinkPurpose {
   /** The nodes that the run changes. */
   targets: readonly NodeName[]
   /** The nodes that get a new member, although they may have one now. */
   newMembers: readonly NodeName[]
-  /** The run adds or removes a member. It starts no other one, so it waits for none that is cut off. */
+  /**
+   * The run adds or removes a member. It starts no other member, so it does not wait for one that cannot reach its
+   * peers.
+   */
   changesMembers: boolean
 }
 
@@ -31,22 +38,27 @@ export function peerLinkProblems(
   observed: ObservedState,
   { targets, newMembers, changesMembers }: LinkPurpose,
 ): Problem[] {
-  const on = reached(observed, node.name)
-  const exists = (each: Node): boolean => !newMembers.includes(each.name) && hasMemberAtAddress(cluster, each, observed)
-  const unhealthy = targets.filter((name) => reached(observed, name) && !isHealthy(reached(observed, name)))
+  const hostState = reached(observed, node.name)
+  const isExistingMember = (each: Node): boolean =>
+    !newMembers.includes(each.name) && hasMemberAtAddress(cluster, each, observed)
+  const toStart = targets.filter((name) => reached(observed, name) && !isHealthy(reached(observed, name)))
+  // Between existing members, a failed link stays an error in one case: the run is to start this member, and none of
+  // the members that it starts could join the cluster. It would then only wait for its timeout.
   const wouldOnlyWait =
-    !changesMembers && unhealthy.includes(node.name) && unhealthy.every((name) => cannotJoin(name, observed))
+    !changesMembers && toStart.includes(node.name) && toStart.every((name) => cannotJoin(name, observed))
   return cluster.nodes.flatMap((other) => {
-    const problems = on === undefined ? [] : problemsBetween(cluster, { node, on }, other, observed)
-    return problems.length > 0 && exists(node) && exists(other) && !wouldOnlyWait ? asWarnings(problems) : problems
+    const problems = hostState === undefined ? [] : problemsBetween(cluster, { node, hostState }, other, observed)
+    return problems.length > 0 && isExistingMember(node) && isExistingMember(other) && !wouldOnlyWait
+      ? asWarnings(problems)
+      : problems
   })
 }
 
 /** Explains why a member cannot use a peer port. */
 export function failedLinkProblem(cluster: Cluster, { from, to, cause }: FailedLink, observed: ObservedState): Problem {
-  const there = cluster.nodes.find(({ name }) => name === to)
-  const { address, port } = there?.peer ?? {}
-  const tried = `connect to ${there === undefined ? to : placeText(there.peer)} from ${from}`
+  const target = cluster.nodes.find(({ name }) => name === to)
+  const { address, port } = target?.peer ?? {}
+  const tried = `connect to ${target === undefined ? to : socketAddressText(target.peer)} from ${from}`
   if (cause === 'unresolved')
     return errorOn(from, {
       code: 'peer-name-unknown',
@@ -70,19 +82,19 @@ export function failedLinkProblem(cluster: Cluster, { from, to, cause }: FailedL
       tried: `look for a connection to port ${port} in /proc/net/tcp`,
       next: `find the cause: ${suggest`diagnose`}`,
     })
-  const on = reached(observed, to)
+  const hostState = reached(observed, to)
   return errorOn(from, {
     code: 'peer-port-blocked',
     message: `${from} cannot connect to the peer port of ${to}: ${
       cause === 'blocked' ? 'no answer, so it is probably blocked' : 'a firewall rejects it'
     }`,
     tried,
-    answered: answers[cause],
-    next: there === undefined || on === undefined ? [] : waysToOpen(from, there, on),
+    answered: answerTexts[cause],
+    next: target === undefined || hostState === undefined ? [] : firewallAdvice(from, target, hostState),
   })
 }
 
-const answers = {
+const answerTexts = {
   blocked: 'nothing within 2 s (a free port would refuse at once)',
   rejected: 'No route to host (a free port would refuse)',
   refused: 'Connection refused, although the member listens',
@@ -90,14 +102,16 @@ const answers = {
 
 function problemsBetween(
   cluster: Cluster,
-  { node, on }: { node: Node; on: ReachedHost },
+  { node, hostState }: { node: Node; hostState: ReachedHost },
   other: Node,
   observed: ObservedState,
 ): Problem[] {
   const misresolved = peerNameProblems(cluster, { from: node.name, to: other.name }, observed)
-  const cause = on.peers.get(other.name)
+  // The result of this host's attempt to connect to the other's peer port: `open`, or why it has failed.
+  const cause = hostState.peers.get(other.name)
   // Other checks report peers that are unreachable, or lack their own address.
   if (cause === undefined || !hasItsAddress(other, observed)) return misresolved
+  // The other node's peer address is a loopback address, so this host would connect to itself.
   if (leadsBack(node, other))
     return [
       ...misresolved,
@@ -112,15 +126,16 @@ function problemsBetween(
     : [failedLinkProblem(cluster, { from: node.name, to: other.name, cause }, observed)]
 }
 
+/** Whether the host has a bootstrapped member with its data, which etcd lists at the inventory's address. */
 function hasMemberAtAddress(cluster: Cluster, node: Node, observed: ObservedState): boolean {
-  const on = reached(observed, node.name)
-  if (on?.formed === undefined || !hasWholeMember(clusterOn(cluster, node), on)) return false
+  const hostState = reached(observed, node.name)
+  if (hostState?.formed === undefined || !hasCompleteData(clusterOn(cluster, node), hostState)) return false
   return listedUrls(cluster, node, observed).length > 0
 }
 
-/** A member that reaches neither the leader nor, without one, any peer would only wait until its time is up. */
+/** Whether a member cannot reach the leader. If there is no leader: whether it reaches no peer at all. */
 function cannotJoin(name: NodeName, observed: ObservedState): boolean {
-  const leaders = reachedHosts(observed).filter(([, on]) => isHealthy(on) && isLeader(on))
+  const leaders = reachedHosts(observed).filter(([, hostState]) => isHealthy(hostState) && isLeader(hostState))
   const needed = (leaders.length > 0 ? leaders : reachedHosts(observed)).filter(([other]) => other !== name)
   return (
     needed.length > 0 && needed.every(([other]) => (reached(observed, name)?.peers.get(other) ?? 'open') !== 'open')
@@ -133,14 +148,14 @@ function hasItsAddress({ name, peer }: Node, observed: ObservedState): boolean {
 }
 
 /** etcd-deploy never changes a firewall; it only shows the command that opens the port. */
-function waysToOpen(from: NodeName, there: Node, on: ReachedHost): string[] {
-  const opening = openingCommand(there, on)
-  const port = `open TCP port ${there.peer.port} on ${there.name} for all members`
+function firewallAdvice(from: NodeName, target: Node, hostState: ReachedHost): string[] {
+  const opening = openingCommand(target, hostState)
+  const port = `open TCP port ${target.peer.port} on ${target.name} for all members`
   if (opening !== undefined)
     return [`${port}; ${opening.firewall} is active there: ${opening.command}`, 'then run the same command again']
-  if (on.firewall?.kind === 'none')
+  if (hostState.firewall?.kind === 'none')
     return [
-      `${port}: no firewall is active on ${there.name} itself, so check the outgoing rules on ${from}, and the network between the hosts (security group, router)`,
+      `${port}: no firewall is active on ${target.name} itself, so check the outgoing rules on ${from}, and the network between the hosts (security group, router)`,
     ]
   return [`${port} (firewall, security group)`]
 }

@@ -4,44 +4,48 @@ import { errorOn, refusalOn, warningOn, type Problem } from '#engine/problem.ts'
 import { nearlyFull, quotaOf } from '#etcd/quota.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
-import { isStopped, neededBytes, quotaNow } from '#observe/data/stored-database.ts'
+import { isStopped, neededBytes, currentQuota } from '#observe/data/stored-database.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /**
- * Members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops the
- * writes of the whole cluster, and it counts as healthy, so that a rolling restart would give the quota to all members.
+ * Finds members whose database is larger than the quota that the inventory sets, or nearly so. One such member stops
+ * the writes of the whole cluster. It still counts as healthy, so a rolling restart would not stop at it, and would
+ * give the small quota to all members.
  */
 export function quotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const sizes = reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.dbSizeBytes ?? [])
-  const quotas = reachedHosts(observed).flatMap(([, on]) => quotaNow(cluster, on) ?? [])
-  const found = cluster.nodes.flatMap((node) => {
-    const on = reached(observed, node.name)
+  const quotas = reachedHosts(observed).flatMap(([, hostState]) => currentQuota(cluster, hostState) ?? [])
+  const findings = cluster.nodes.flatMap((node) => {
+    const hostState = reached(observed, node.name)
     const desired = desiredQuota(node)
-    if (on === undefined || desired === undefined) return []
+    if (hostState === undefined || desired === undefined) return []
     // A member that does not run has about the same data as the others, and a new member gets theirs.
-    const size = on.etcd?.status?.dbSizeBytes ?? Math.max(0, ...sizes)
+    const size = hostState.etcd?.status?.dbSizeBytes ?? Math.max(0, ...sizes)
     const verdict = size >= desired ? 'too small' : size >= nearlyFull * desired ? 'nearly full' : 'enough'
     if (verdict === 'enough') return []
     // If the present quota is no larger, this run makes nothing worse, and repairs, such as a new member, must stay
     // possible.
-    const isNew = verdict === 'too small' && desired < (quotaNow(cluster, on) ?? Math.min(...quotas))
-    return [{ name: node.name, verdict, isNew, size, desired, isSet: isQuotaSet(node) }]
+    const isCausedByThisRun =
+      verdict === 'too small' && desired < (currentQuota(cluster, hostState) ?? Math.min(...quotas))
+    return [{ name: node.name, verdict, isCausedByThisRun, size, desired, isSet: isQuotaSet(node) }]
   })
-  const alike = Map.groupBy(found, ({ verdict, isNew, desired }) => JSON.stringify([verdict, isNew, desired]))
+  const alike = Map.groupBy(findings, ({ verdict, isCausedByThisRun, desired }) =>
+    JSON.stringify([verdict, isCausedByThisRun, desired]),
+  )
   return [...alike.values()].flatMap((same) => {
     const [first] = same
     if (first === undefined) return []
-    const { verdict, isNew, desired, isSet } = first
+    const { verdict, isCausedByThisRun, desired, isSet } = first
     const hosts = same.map(({ name }) => name).join(', ')
     const quota = quotaText(desired, isSet)
-    const next = waysToFreeSpace()
+    const next = freeSpaceAdvice()
     // The message omits the size, which grows during a run: each new text would be another warning.
     if (verdict === 'nearly full')
       return [warningOn(hosts, { message: `the database takes more than 80 % of ${quota}`, next })]
     const size = mebibytes(Math.max(...same.map((each) => each.size)))
     const message = `the database has ${size} MiB, more than ${quota}, so the cluster would reject all writes`
     const facts = { code: 'quota-too-small', message, next }
-    return [isNew ? errorOn(hosts, { ...facts, exitCode: exitCode.refused }) : warningOn(hosts, facts)]
+    return [isCausedByThisRun ? errorOn(hosts, { ...facts, exitCode: exitCode.refused }) : warningOn(hosts, facts)]
   })
 }
 
@@ -52,9 +56,9 @@ export function quotaProblems(cluster: Cluster, observed: ObservedState): Proble
 export function writtenQuotaProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const needed = neededBytes(observed)
   if (needed === undefined || activeAlarms(observed).length > 0) return []
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    const quota = quotaNow(cluster, on) ?? Infinity
-    if (!isStopped(on) || needed < quota) return []
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    const quota = currentQuota(cluster, hostState) ?? Infinity
+    if (!isStopped(hostState) || needed < quota) return []
     return refusalOn(host, {
       code: 'quota-too-small',
       message: `the database has ${mebibytes(needed)} MiB, but this member would start with a quota of ${Math.floor(quota / 2 ** 20)} MiB, so the cluster would reject all writes`,
@@ -66,10 +70,10 @@ export function writtenQuotaProblems(cluster: Cluster, observed: ObservedState):
 
 /** Nodes that would reject writes after the restore of a snapshot of this size, and the text for their quota. */
 export function quotaBelow(cluster: Cluster, sizeBytes: number): { names: string[]; quota: string } | undefined {
-  const short = cluster.nodes.filter((node) => sizeBytes >= (desiredQuota(node) ?? Infinity))
-  const [first] = short
+  const tooSmall = cluster.nodes.filter((node) => sizeBytes >= (desiredQuota(node) ?? Infinity))
+  const [first] = tooSmall
   if (first === undefined) return undefined
-  return { names: short.map(({ name }) => name), quota: quotaText(desiredQuota(first) ?? 0, isQuotaSet(first)) }
+  return { names: tooSmall.map(({ name }) => name), quota: quotaText(desiredQuota(first) ?? 0, isQuotaSet(first)) }
 }
 
 /** Rounded up: a database that is just above the quota must not look smaller. */
@@ -79,7 +83,7 @@ export function mebibytes(bytes: number): number {
 
 const setting = 'quota-backend-bytes'
 
-function waysToFreeSpace(): string[] {
+function freeSpaceAdvice(): string[] {
   return [
     `set a larger ${setting} in the inventory's settings (at most 8GiB)`,
     `or make the database smaller: ${suggest`space --reclaim`}`,

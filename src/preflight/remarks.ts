@@ -16,9 +16,9 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/sta
 export function memberRemarks(cluster: Cluster, observed: ObservedState, after = observed): Problem[] {
   const hosts = reachedHosts(after)
   const newer = newerFiles(cluster, observed)
-  const proxied = hosts.filter(([, on]) => dialsThroughProxy(cluster, on)).map(([host]) => host)
-  const previous = hosts.filter(([host, on]) => runsPreviousUnit(cluster, on) && !proxied.includes(host))
-  const fragmented = hosts.filter(([, on]) => hasMuchFreeSpace(on))
+  const proxied = hosts.filter(([, hostState]) => dialsThroughProxy(cluster, hostState)).map(([host]) => host)
+  const previous = hosts.filter(([host, hostState]) => runsPreviousUnit(cluster, hostState) && !proxied.includes(host))
+  const fragmented = hosts.filter(([, hostState]) => hasMuchFreeSpace(hostState))
   return [
     ...openLocalhostProblems(cluster, observed),
     ...remark(
@@ -52,6 +52,7 @@ export function memberRemarks(cluster: Cluster, observed: ObservedState, after =
 function hasMuchFreeSpace({ etcd }: ReachedHost): boolean {
   const { dbSizeBytes = 0, dbSizeInUseBytes = dbSizeBytes } = etcd?.status ?? {}
   const freeBytes = dbSizeBytes - dbSizeInUseBytes
+  // Up to 100 MiB are not worth a defragmentation.
   return freeBytes > 100 * 2 ** 20 && freeBytes > dbSizeInUseBytes
 }
 
@@ -59,9 +60,13 @@ function remark(hosts: readonly NodeName[], headline: Headline, next: string): P
   return hosts.length === 0 ? [] : [noteOn(hosts.join(', '), { ...headline, next })]
 }
 
+/**
+ * Whether the unit file has changed since the member started. The process has the beginning of the checksum of the unit
+ * with which it started in its environment.
+ */
 function runsPreviousUnit(cluster: Cluster, { process, files }: ReachedHost): boolean {
   const installed = files.get(layoutOf(cluster).unit)?.sha256
-  // The first release wrote the checksum of the unit's text to DEPLOYED_UNIT.
+  // The first release of etcd-deploy wrote that checksum to DEPLOYED_UNIT.
   const started = process?.environment[unitChecksum] ?? process?.environment['DEPLOYED_UNIT']
   return installed !== undefined && started !== undefined && !installed.startsWith(started)
 }

@@ -5,12 +5,15 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { pathKey } from '#inventory/paths/path-key.ts'
 import { restrictionOf } from '#observe/disk/mount-options.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { wrapperPlaces } from '#observe/wrappers.ts'
+import { wrapperPaths } from '#observe/wrappers.ts'
 
-/** Checks that the member's file systems let it run etcd and write its files, before a cluster is formed without it. */
-export function restrictionProblems(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {
+/**
+ * Checks that the member's file systems let it run etcd and write its files. Otherwise the other members would
+ * bootstrap the cluster without it.
+ */
+export function restrictionProblems(cluster: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
   const { paths } = clusterOn(cluster, name)
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const problem = (path: string, why: string, next: string): Problem =>
     errorOn(name, {
       code: 'mount-restricted',
@@ -18,18 +21,19 @@ export function restrictionProblems(cluster: Cluster, name: NodeName, on: Reache
       tried: 'read /proc/mounts',
       next,
     })
-  const isReadOnly = (path: string): boolean => !on.files.has(path) && restrictionOf(path, on) === 'ro'
-  const own = (['bin', 'config', 'data', 'wal'] as const).flatMap((key) => {
+  // Only a path that is still missing is reported.
+  const isReadOnly = (path: string): boolean => !hostState.files.has(path) && restrictionOf(path, hostState) === 'ro'
+  const configurable = (['bin', 'config', 'data', 'wal'] as const).flatMap((key) => {
     const path = paths[key]
     if (path === undefined || !isReadOnly(path)) return []
     return [problem(path, 'read-only', `set ${pathKey(cluster, name, key)} to a directory on another file system`)]
   })
-  const fixed = [at.unit, at.stateDir]
+  const fixed = [layout.unit, layout.stateDir]
     .filter(isReadOnly)
     .map((path) => problem(path, 'read-only', 'mount it read-write, or use another host: this path cannot be changed'))
-  const cannotRun = restrictionOf(at.etcd, on) === 'noexec' && on.process === undefined
+  const cannotRun = restrictionOf(layout.etcd, hostState) === 'noexec' && hostState.process === undefined
   return [
-    ...own,
+    ...configurable,
     ...fixed,
     ...(cannotRun
       ? [
@@ -40,13 +44,14 @@ export function restrictionProblems(cluster: Cluster, name: NodeName, on: Reache
           ),
         ]
       : []),
-    ...(on.files.has(at.wrapper) || wrapperPlaces(cluster, on, 'etcdctl').length > 0
+    // The wrapper is the script `etcdctl` for users on the host. If it has no usable place, that is only worth a note.
+    ...(hostState.files.has(layout.wrapper) || wrapperPaths(cluster, hostState, 'etcdctl').length > 0
       ? []
       : [
           noteOn(name, {
             code: 'wrapper-not-installed',
-            message: `${at.wrapper} cannot be installed, as its file system is mounted ${restrictionOf(at.wrapper, on) === 'ro' ? 'read-only' : 'noexec'}; the member does not need it`,
-            next: `set paths.wrapper to another directory. Or to use etcdctl on ${name}, pass endpoint and certificate yourself: ${at.etcdctl} --endpoints … --cacert ${at.adminCa} --cert ${at.adminCert} --key ${at.adminKey}`,
+            message: `${layout.wrapper} cannot be installed, as its file system is mounted ${restrictionOf(layout.wrapper, hostState) === 'ro' ? 'read-only' : 'noexec'}; the member does not need it`,
+            next: `set paths.wrapper to another directory. Or to use etcdctl on ${name}, pass endpoint and certificate yourself: ${layout.etcdctl} --endpoints … --cacert ${layout.adminCa} --cert ${layout.adminCert} --key ${layout.adminKey}`,
           }),
         ]),
   ]

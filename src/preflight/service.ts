@@ -1,6 +1,6 @@
 import { layoutOf } from '#deployed/layout.ts'
 import { memberEnv } from '#deployed/member-env.ts'
-import { wordsOf } from '#deployed/service/unit-lines.ts'
+import { unitWords } from '#deployed/service/unit-lines.ts'
 import { refusalOn, noteOn, type Problem } from '#engine/problem.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { judgeForeignSetting } from '#etcd/settings/foreign-setting.ts'
@@ -9,35 +9,42 @@ import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import {
   addedLines,
-  givenVariables,
-  listOf,
+  externalVariables,
+  addedListValues,
   type AddedLine,
-  type GivenVariable,
+  type ExternalVariable,
 } from '#observe/foreign/service-environment.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import { kubeadmProblems, packageProblems } from './packages.ts'
 
-/** Settings outside the unit file, such as drop-ins, with which etcd would fail or harm the cluster. */
-export function serviceProblems(all: Cluster, node: Node, on: ReachedHost): Problem[] {
-  const cluster = clusterOn(all, node)
-  const own = ownVariables(cluster, node, on)
-  const at = layoutOf(cluster)
-  const lines = addedLines(on.added)
-  const found = [
-    ...givenVariables(on.added, at.env).flatMap((variable) => judgeVariable(variable, own)),
-    ...commandFindings(lines, { etcd: at.etcd, running: on.process?.executable, own }),
+/**
+ * Finds systemd settings outside our unit file, such as drop-ins, with which etcd would fail or harm the cluster.
+ * "Managed" variables are those that etcd-deploy writes to the member's environment file.
+ */
+export function serviceProblems(wholeCluster: Cluster, node: Node, hostState: ReachedHost): Problem[] {
+  // The same cluster, with the paths of this host.
+  const cluster = clusterOn(wholeCluster, node)
+  const managedVariables = keptManagedVariables(cluster, node, hostState)
+  const layout = layoutOf(cluster)
+  const lines = addedLines(hostState.added)
+  const findings = [
+    ...externalVariables(hostState.added, layout.env).flatMap((variable) => judgeVariable(variable, managedVariables)),
+    ...commandFindings(lines, { etcd: layout.etcd, running: hostState.process?.executable, own: managedVariables }),
     ...lines.flatMap((line) => judgeLine(line, cluster)),
-    ...droppedFindings(lines, at.env),
+    ...droppedFindings(lines, layout.env),
     ...accountFindings(lines, cluster),
   ]
   return [
-    ...found.flatMap((each) => problemsOf(cluster, node, each)),
-    ...packageProblems(cluster, node, on),
-    ...kubeadmProblems(cluster, node, on),
+    ...findings.flatMap((each) => problemsOf(cluster, node, each)),
+    ...packageProblems(cluster, node, hostState),
+    ...kubeadmProblems(cluster, node, hostState),
   ]
 }
 
-/** `what`: the setting as written in the file, without the rest of its line, which may contain secrets. */
+/**
+ * A setting that is worth reporting, and why. `path` is the file that has it. `what` is the setting as written there,
+ * without the rest of its line, which may contain secrets.
+ */
 interface Finding {
   path: string | undefined
   what: string
@@ -50,8 +57,9 @@ function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, nex
   const [variable = ''] = what.split('=')
   const where = path ?? "systemd's environment"
   if (isHarmless) return [noteOn(name, { code: 'foreign-setting', message: `${where} sets ${what}: ${why}`, next })]
-  const isOfManager = path === undefined || !/\.service\.d\//.test(path)
-  const reload = isOfManager && path?.includes('system.conf') === true ? 'daemon-reexec' : 'daemon-reload'
+  // The path is undefined for a variable that `systemctl set-environment` has set.
+  const isOutsideDropIns = path === undefined || !/\.service\.d\//.test(path)
+  const reload = isOutsideDropIns && path?.includes('system.conf') === true ? 'daemon-reexec' : 'daemon-reload'
   return refusalOn(name, {
     code: 'foreign-setting',
     message: `${where} sets ${what}: ${why}`,
@@ -66,51 +74,64 @@ function problemsOf({ service }: Cluster, { name }: Node, { path, what, why, nex
 }
 
 /** The variables in the member's settings file that the next version of the file will still have. */
-function ownVariables(cluster: HostCluster, node: Node, on: ReachedHost): Readonly<Record<string, string>> {
-  const architecture = on.architecture ?? 'amd64'
+function keptManagedVariables(
+  cluster: HostCluster,
+  node: Node,
+  hostState: ReachedHost,
+): Readonly<Record<string, string>> {
+  const architecture = hostState.architecture ?? 'amd64'
   const settings = withProtections(node.settings, cluster.version)
+  // The token, the unit and the trusted CAs are only placeholders here.
   const { text } = memberEnv(
     cluster,
     { ...node, settings },
     { state: 'existing', token: '', architecture, unit: '', trust: [] },
   )
   const desired = envValues(text)
-  const file = on.files.get(layoutOf(cluster).env)?.text
+  const file = hostState.files.get(layoutOf(cluster).env)?.text
   if (file === undefined) return desired
   const written = envValues(file)
   return Object.fromEntries(Object.entries(desired).filter(([name]) => name in written))
 }
 
-function judgeVariable({ name, value, path, wins }: GivenVariable, own: Readonly<Record<string, string>>): Finding[] {
-  const what = `${name}=${shown(name, value)}`
-  if (name in own) {
-    if (!wins || own[name] === value) return []
+function judgeVariable(
+  { name, value, path, wins }: ExternalVariable,
+  managedVariables: Readonly<Record<string, string>>,
+): Finding[] {
+  const what = `${name}=${shownValue(name, value)}`
+  if (name in managedVariables) {
+    // `wins` means that systemd reads the variable after our environment file.
+    if (!wins || managedVariables[name] === value) return []
     return [{ path, what, why: 'it replaces the value that the inventory gives to this member' }]
   }
   const judged = judgeForeignSetting(name, value)
   if (judged.kind === 'dangerous') return [{ path, what, why: judged.why }]
-  return judged.kind === 'setting' ? [remark(path, what, judged.flag)] : []
+  return judged.kind === 'setting' ? [harmlessFinding(path, what, judged.flag)] : []
 }
 
-function remark(path: string | undefined, what: string, flag: string): Finding {
+function harmlessFinding(path: string | undefined, what: string, flag: string): Finding {
   const next = `set it there instead: settings: { '${flag}': … }`
   return { path, what, why: 'this setting does not come from the inventory', next, isHarmless: true }
 }
 
 /** Hides values that may contain secrets, such as URLs with passwords. */
-function shown(name: string, value: string): string {
+function shownValue(name: string, value: string): string {
   return /PASSWORD|TOKEN|SECRET|DISCOVERY|USER/.test(name) || /:\/\/[^/]*@/.test(value) ? '[redacted]' : value
 }
 
 interface Command {
+  /** The path of our etcd. */
   etcd: string
   /** The program that runs now. */
   running: string | undefined
+  /** The managed variables. */
   own: Readonly<Record<string, string>>
 }
 
-function commandFindings(lines: readonly AddedLine[], { etcd, running, own }: Command): Finding[] {
-  const { added, dropsUnits } = listOf(lines, 'ExecStart')
+/** Checks the `ExecStart=` lines of drop-ins: they must start our etcd, without harmful or duplicate flags. */
+function commandFindings(lines: readonly AddedLine[], { etcd, running, own: managedVariables }: Command): Finding[] {
+  // `dropsUnits` means that an empty `ExecStart=` has removed the line of our unit.
+  const { added, dropsUnits } = addedListValues(lines, 'ExecStart')
   const [first] = added
   if (first === undefined) {
     const reset = lines.findLast(({ key }) => key === 'ExecStart')
@@ -118,19 +139,21 @@ function commandFindings(lines: readonly AddedLine[], { etcd, running, own }: Co
   }
   if (!dropsUnits || added.length > 1)
     return [finding(first, 'systemd refuses a unit with two such lines; an empty ExecStart= must come before')]
-  // Split twice, to find the words inside `sh -c 'exec etcd'` too.
-  const words = wordsOf(first.value.replace(/^[@:!-]+/, '')).flatMap(wordsOf)
-  const at = words.indexOf(etcd)
+  // Remove systemd's prefixes of the command. Split twice, to find the words inside `sh -c 'exec etcd'` too.
+  const words = unitWords(first.value.replace(/^[@:!-]+/, '')).flatMap(unitWords)
+  const etcdIndex = words.indexOf(etcd)
   if (/^[@:!-]*\+/.test(first.value)) return [finding(first, 'etcd would run as root')]
-  // A wrapper that ends in the right program does no harm.
-  if (at === -1 && running?.replace(/ \(deleted\)$/, '') !== etcd) return [finding(first, `it does not start ${etcd}`)]
-  return flagsOf(words.slice(at + 1)).flatMap(([flag, value]): Finding[] => {
+  // The line may start a wrapper instead. That does no harm if the running process is our etcd.
+  if (etcdIndex === -1 && running?.replace(/ \(deleted\)$/, '') !== etcd)
+    return [finding(first, `it does not start ${etcd}`)]
+  return flagsOf(words.slice(etcdIndex + 1)).flatMap(([flag, value]): Finding[] => {
     const name = `ETCD_${flag.toUpperCase().replaceAll('-', '_')}`
-    const says = { path: first.path, what: `--${flag}=${shown(name, value)} in ExecStart=` }
-    if (name in own) return [{ ...says, why: 'the inventory sets this too, and etcd refuses to start with both' }]
+    const flagSetting = { path: first.path, what: `--${flag}=${shownValue(name, value)} in ExecStart=` }
+    if (name in managedVariables)
+      return [{ ...flagSetting, why: 'the inventory sets this too, and etcd refuses to start with both' }]
     const judged = judgeForeignSetting(flag, value)
-    if (judged.kind === 'dangerous') return [{ ...says, why: judged.why }]
-    return judged.kind === 'setting' ? [remark(says.path, says.what, judged.flag)] : []
+    if (judged.kind === 'dangerous') return [{ ...flagSetting, why: judged.why }]
+    return judged.kind === 'setting' ? [harmlessFinding(flagSetting.path, flagSetting.what, judged.flag)] : []
   })
 }
 
@@ -156,23 +179,26 @@ function judgeLine(line: AddedLine, cluster: HostCluster): Finding[] {
   if (key === 'PrivateNetwork' && isOn) return [finding(line, 'etcd would reach no other member')]
   if (/^Root(Directory|Image)$/.test(key) && value !== '' && value !== '/')
     return [finding(line, 'etcd would not see its data')]
-  if (!hiding.has(key)) return []
+  if (!hidingKeys.has(key)) return []
   const { data, wal } = cluster.paths
-  const hidden = wordsOf(value).map((word) => word.replace(/^[-+]+/, ''))
-  const places = key.startsWith('Bind')
-    ? hidden.map((word) => word.split(':')[1] ?? '')
-    : hidden.map((word) => word.split(':')[0] ?? '')
-  // The unit makes the data writable again within a path that is read-only.
+  const listedPaths = unitWords(value).map((word) => word.replace(/^[-+]+/, ''))
+  // A bind mount, `SOURCE:TARGET`, hides its target. The other settings begin with the path that they hide.
+  const directories = key.startsWith('Bind')
+    ? listedPaths.map((word) => word.split(':')[1] ?? '')
+    : listedPaths.map((word) => word.split(':')[0] ?? '')
+  // Our unit makes the data writable even below a read-only path. So such a path harms only if it is within the data.
   const isHidden = key.startsWith('ReadOnly')
-    ? (path: string, place: string): boolean => isWithin(place, path)
+    ? (path: string, directory: string): boolean => isWithin(directory, path)
     : isWithin
-  const hides = [data, ...(wal === undefined ? [] : [wal])].find((path) =>
-    places.some((place) => isHidden(path, place)),
+  const hiddenDataPath = [data, ...(wal === undefined ? [] : [wal])].find((path) =>
+    directories.some((directory) => isHidden(path, directory)),
   )
-  return hides === undefined ? [] : [finding(line, `etcd would not see its data in ${hides}, or could not write it`)]
+  return hiddenDataPath === undefined
+    ? []
+    : [finding(line, `etcd would not see its data in ${hiddenDataPath}, or could not write it`)]
 }
 
-const hiding = new Set([
+const hidingKeys = new Set([
   'TemporaryFileSystem',
   'BindPaths',
   'BindReadOnlyPaths',
@@ -182,25 +208,32 @@ const hiding = new Set([
   'ReadOnlyDirectories',
 ])
 
-function isWithin(path: string, place: string): boolean {
-  const folder = place.replace(/\/+$/, '')
-  return place.startsWith('/') && (path === folder || path.startsWith(`${folder}/`))
+function isWithin(path: string, directory: string): boolean {
+  const folder = directory.replace(/\/+$/, '')
+  return directory.startsWith('/') && (path === folder || path.startsWith(`${folder}/`))
 }
 
-/** Lists of the unit that a drop-in empties, and variables that it removes. */
+/**
+ * Finds drop-ins that take something away: an empty `EnvironmentFile=`, `ExecStartPre=` or `ExecStartPost=`, which
+ * removes these lines of our unit, and `UnsetEnvironment=`. `env` is the path of our environment file.
+ */
 function droppedFindings(lines: readonly AddedLine[], env: string): Finding[] {
   const emptied = (key: string): AddedLine | undefined =>
     lines.findLast((line) => line.key === key && line.value === '')
-  const files = listOf(lines, 'EnvironmentFile')
-  const file = emptied('EnvironmentFile')
-  const guard = emptied('ExecStartPre') ?? emptied('ExecStartPost')
-  const isRead = files.added.some(({ value }) => value.replace(/^-/, '') === env)
-  const unset = listOf(lines, 'UnsetEnvironment').added.filter(({ value }) => /(^|\s)(ETCD_|DEPLOYED_)/.test(value))
+  const files = addedListValues(lines, 'EnvironmentFile')
+  const emptiedFiles = emptied('EnvironmentFile')
+  const emptiedDataCheck = emptied('ExecStartPre') ?? emptied('ExecStartPost')
+  const readsOurSettings = files.added.some(({ value }) => value.replace(/^-/, '') === env)
+  const unset = addedListValues(lines, 'UnsetEnvironment').added.filter(({ value }) =>
+    /(^|\s)(ETCD_|DEPLOYED_)/.test(value),
+  )
   return [
-    ...(file === undefined || isRead ? [] : [finding(file, `etcd would start without its settings in ${env}`)]),
-    ...(guard === undefined
+    ...(emptiedFiles === undefined || readsOurSettings
       ? []
-      : [finding(guard, 'the unit could no longer check that the data exists before etcd starts')]),
+      : [finding(emptiedFiles, `etcd would start without its settings in ${env}`)]),
+    ...(emptiedDataCheck === undefined
+      ? []
+      : [finding(emptiedDataCheck, 'the unit could no longer check that the data exists before etcd starts')]),
     ...unset.map((line) => finding(line, 'it removes settings of etcd')),
   ]
 }

@@ -27,24 +27,28 @@ export function startAdvice(cluster: Cluster, observed: ObservedState, local?: O
   return line === undefined ? advice : { names, line, renews: true }
 }
 
+/** The advice if the members can start with the certificates that they have. */
 function withPresentFiles(cluster: Cluster, observed: ObservedState, local?: OperationRecord): StartAdvice {
-  const [stateOf, unfinished] = [statesIn(cluster, observed), unfinishedOperation(observed, local)]
+  const stateOf = statesIn(cluster, observed)
+  const unfinished = unfinishedOperation(observed, local)
   const all = cluster.nodes.map(({ name }) => name)
   const stopped = all.filter((name) => stateOf(name).kind === 'down' && reached(observed, name)?.process === undefined)
-  // Only the conversion knows which of the two units may have the data.
+  // The file `adopting` exists while `adopt --convert` takes a member over from another tool. Only that command knows
+  // whether the old or the new unit must start the member.
   const converting = stopped.filter((name) => reached(observed, name)?.files.has(layoutOf(cluster).adopting))
   if (converting.length > 0) return { names: converting, line: suggest`adopt --convert --on ${converting.join(',')}` }
   const admitted = stopped.filter(
     (name) => admit({ command: 'start', on: new Set([name]) }, unfinished, stateOf).does !== 'refuse',
   )
-  // The member of an operation may be damaged or removed, so it is the last resort.
+  // Start a member that an operation adds or removes only if the quorum needs it, as it may be damaged or already
+  // removed.
   const names = admitted.filter((name) => !operationNodes(unfinished).includes(name))
   const suffice = names.length > 0 && checkStartQuorum(cluster, observed, new Set(names)).length === 0
   if (!suffice && admitted.length > names.length)
     return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }
-  // Without `--on`, these members would make the command fail.
+  // `start` without `--on` covers all members, and would fail at one that has lost its host or its data.
   const hasObstacle =
     all.some((name) => ['without data', 'lost'].includes(stateOf(name).kind)) ||
-    reachedHosts(observed).some(([name, on]) => runsOnDeletedData(clusterOn(cluster, name), on))
+    reachedHosts(observed).some(([name, hostState]) => runsOnDeletedData(clusterOn(cluster, name), hostState))
   return { names, line: hasObstacle ? suggest`start --on ${names.join(',')}` : suggest`start` }
 }

@@ -3,24 +3,25 @@ import { errorOn, noteOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
-export function systemProblems({ name }: Node, on: ReachedHost): Problem[] {
-  if (on.kernel !== 'Linux') return [errorOn(name, { message: `this is ${on.kernel}, not Linux`, tried: 'uname -s' })]
+export function systemProblems({ name }: Node, hostState: ReachedHost): Problem[] {
+  if (hostState.kernel !== 'Linux')
+    return [errorOn(name, { message: `this is ${hostState.kernel}, not Linux`, tried: 'uname -s' })]
   const problems: Problem[] = []
-  if (on.systemd < 219) {
-    const found = on.systemd === 0 ? 'systemd does not answer' : `systemd ${on.systemd} is too old`
+  if (hostState.systemd < 219) {
+    const reason = hostState.systemd === 0 ? 'systemd does not answer' : `systemd ${hostState.systemd} is too old`
     problems.push(
       errorOn(name, {
         code: 'systemd-too-old',
-        message: `${found}: 219 or newer is needed`,
+        message: `${reason}: 219 or newer is needed`,
         tried: 'systemctl --version',
         next: 'use a distribution that runs systemd',
       }),
     )
   }
-  if (on.architecture === undefined) {
+  if (hostState.architecture === undefined) {
     problems.push(
       errorOn(name, {
-        message: `etcd has no release for ${on.machine}`,
+        message: `etcd has no release for ${hostState.machine}`,
         tried: 'uname -m',
         next: 'amd64, arm64, ppc64le and s390x have one',
       }),

@@ -2,7 +2,10 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { Move } from '#inventory/move.ts'
 
-/** What other commands must know of an operation record. */
+/**
+ * An operation is a command with several stages, whose stored record lets it resume after an interruption. The
+ * arguments in a record are untyped. This type has those that other commands must know, for each kind of operation.
+ */
 export type TypedOperation =
   | { name: 'rotate-certs --ca' | 'tls enable' | 'upgrade' | 'exec --rolling' | 'adopt' }
   /** `restoresQuorum`: the members lost their old addresses, and with them the quorum. */
@@ -11,11 +14,17 @@ export type TypedOperation =
   | { name: 'member add' | 'member remove' | 'member replace'; node: NodeName; oldId: string | undefined }
   /** `canCancel`: it replaces an old cluster. `throughOneMember`: that member may serve before the others have joined. */
   | { name: 'restore'; canCancel: boolean; throughOneMember: boolean }
-  /** A later release may have written the record. */
+  /**
+   * An operation that this release does not know, or a record that it cannot read. A later release may have written it.
+   */
   | { name: 'unknown' | 'unreadable' }
 
 type Named = Pick<OperationRecord, 'name'> & Partial<OperationRecord>
 
+/**
+ * Reads a record. In its arguments, `copy` names the copies of the data that `change-ip` makes if it has to restore the
+ * quorum, and `onHost` is set if a restore starts from a file on one member's host.
+ */
 export function typedOperation({ name, args = {}, finish }: Named): TypedOperation {
   const { node, id, moves, copy, onHost } = args
   switch (name) {
@@ -37,6 +46,7 @@ export function typedOperation({ name, args = {}, finish }: Named): TypedOperati
     case 'recover':
       return { name: 'restore', canCancel: name !== 'snapshot restore', throughOneMember: onHost !== undefined }
     default:
+      // `finish` is the command that finishes the operation. It is empty in the stand-in for an unreadable record.
       return { name: finish === '' ? 'unreadable' : 'unknown' }
   }
 }
@@ -46,7 +56,7 @@ export function isRestore(record: Named | undefined): boolean {
 }
 
 /** The node that the operation adds, removes or replaces. */
-export function nodeOf(record: OperationRecord): NodeName | undefined {
+export function operationNode(record: OperationRecord): NodeName | undefined {
   const operation = typedOperation(record)
   return 'node' in operation ? operation.node : undefined
 }
@@ -58,5 +68,5 @@ export function withSuspended(record: OperationRecord | undefined): OperationRec
 
 /** The nodes that this operation and the suspended ones add, remove or replace. */
 export function operationNodes(record: OperationRecord | undefined): NodeName[] {
-  return withSuspended(record).flatMap((each) => nodeOf(each) ?? [])
+  return withSuspended(record).flatMap((each) => operationNode(each) ?? [])
 }

@@ -1,24 +1,25 @@
 import { DeployError, exitCode } from '#base/errors.ts'
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { errorOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
 
 /**
- * While the cluster is `forming`, a missing host is a refusal instead of a failure, because a bootstrap needs all
- * members. `also`: more advice, added only if the host does not answer at all, not if its key or login is wrong.
+ * Reports a host that could not be read. During a bootstrap (`forming`), that is a refusal instead of a failure,
+ * because all members are needed. `also` is further advice, added only if the host does not answer at all, not if its
+ * key or login is wrong.
  */
 export function unreachableProblems(
   { name, ssh }: Node,
   observed: ObservedState,
   { forming, also = [] }: { forming: boolean; also?: readonly string[] },
 ): Problem[] {
-  const found = observed.hosts.get(name)
-  if (found?.kind === 'reached') return []
-  const atLeast = forming ? exitCode.refused : exitCode.failed
-  const error = found?.error
+  const hostState = observed.hosts.get(name)
+  if (hostState?.kind === 'reached') return []
+  const exitIfUnreachable = forming ? exitCode.refused : exitCode.failed
+  const error = hostState?.error
   if (!(error instanceof DeployError)) {
-    const tried = `connect to ${ssh.user}@${placeText({ address: ssh.host, port: ssh.port })}`
+    const tried = `connect to ${ssh.user}@${socketAddressText({ address: ssh.host, port: ssh.port })}`
     const answered = error?.message ?? ''
     return [
       errorOn(name, {
@@ -27,10 +28,12 @@ export function unreachableProblems(
         tried,
         answered,
         next: [...also],
-        exitCode: atLeast,
+        exitCode: exitIfUnreachable,
       }),
     ]
   }
+  // The SSH code has explained the failure already. The exit code `failed` means that the host does not answer. Any
+  // other one, as for a wrong key or login, is kept.
   const { code, message, host = name, tried, answered, next, exitCode: exit } = error
   return [
     errorOn(host, {
@@ -39,7 +42,7 @@ export function unreachableProblems(
       tried,
       answered,
       next: [...next, ...(exit === exitCode.failed ? also : [])],
-      exitCode: exit === exitCode.failed ? atLeast : exit,
+      exitCode: exit === exitCode.failed ? exitIfUnreachable : exit,
     }),
   ]
 }

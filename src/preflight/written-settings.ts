@@ -1,6 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
-import { serviceLines, variablesOf, wordsOf } from '#deployed/service/unit-lines.ts'
+import { serviceLines, variablesOf, unitWords } from '#deployed/service/unit-lines.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { neverWritten } from '#etcd/settings/foreign-setting.ts'
@@ -9,13 +9,18 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/sta
 import { writtenQuotaProblems } from './quota.ts'
 
 /**
- * `restart` and `start` write no files, so etcd would read changes that were made by hand. `up` needs no such check: it
- * writes the files again before it restarts a member.
+ * Refuses harmful settings in the environment file and the unit as they are on each host. `restart` and `start` write
+ * no files, so etcd would read changes that were made by hand. `up` needs no such check: it writes the files again
+ * before it restarts a member.
  */
 export function writtenProblems(cluster: Cluster, observed: ObservedState): Problem[] {
-  const at = layoutOf(cluster)
-  const edited = reachedHosts(observed).flatMap(([host, on]) =>
-    [...dangers(at.env, on), ...dangers(at.unit, on), ...otherIdentity(at.env, on)].flatMap(({ path, what, why }) =>
+  const layout = layoutOf(cluster)
+  const edited = reachedHosts(observed).flatMap(([host, hostState]) =>
+    [
+      ...dangers(layout.env, hostState),
+      ...dangers(layout.unit, hostState),
+      ...otherIdentity(layout.env, hostState),
+    ].flatMap(({ path, what, why }) =>
       refusalOn(host, {
         message: `${path} sets ${what}: ${why}`,
         tried: 'read the files that etcd starts with',
@@ -35,6 +40,7 @@ interface Danger {
 function dangers(path: string, { files }: ReachedHost): Danger[] {
   const text = files.get(path)?.text ?? ''
   return settingsIn(path, text).flatMap(([name, value]) => {
+    // Some settings are so harmful that etcd-deploy never writes them. For these, this returns the harm.
     const why = neverWritten(name, value)
     return why === undefined ? [] : [{ path, what: name, why }]
   })
@@ -46,9 +52,9 @@ function settingsIn(path: string, text: string): [string, string][] {
   return serviceLines(text).flatMap(({ key, value }): [string, string][] => {
     if (key === 'Environment') return variablesOf(value)
     if (key !== 'ExecStart') return []
-    return wordsOf(value).flatMap((word): [string, string][] => {
-      const [, flag, given = 'true'] = /^--?([a-z][a-z-]*)(?:=(.*))?$/.exec(word) ?? []
-      return flag === undefined ? [] : [[flag, given]]
+    return unitWords(value).flatMap((word): [string, string][] => {
+      const [, flag, flagValue = 'true'] = /^--?([a-z][a-z-]*)(?:=(.*))?$/.exec(word) ?? []
+      return flag === undefined ? [] : [[flag, flagValue]]
     })
   })
 }

@@ -6,7 +6,7 @@ import type { CommonOptions } from './options.ts'
 
 // These functions have no written return types: the compiler derives the types of the options from their flags.
 
-/** Adds the options that every command with an inventory has. */
+/** Adds the options that every command with an inventory has. Here and below, `lines` are the examples for `--help`. */
 export function withInventoryOptions(command: Command, lines: readonly string[]) {
   return withExamples(withInventory(command).option('-y, --yes', yes), lines)
 }
@@ -22,7 +22,7 @@ export function withHostOptions(command: Command, lines: readonly string[]) {
 }
 
 /** Adds the options of commands that can change only some of the hosts. */
-export function changing(command: Command, lines: readonly string[]) {
+export function withChangeOptions(command: Command, lines: readonly string[]) {
   return withHostOptions(command, lines)
     .option(
       '--on <nodes>',
@@ -39,10 +39,12 @@ export function withFile<T extends CommonOptions>(options: T, file: string | und
       `two inventory files are given: ${file} and ${options.inventory}`,
       'give only one, as an argument or with -i',
     )
+  // The commands that later advice suggests must name this inventory too.
   suggestFor(file)
   return { ...options, inventory: file }
 }
 
+// The help texts of options that several commands have, each named like its option.
 export const abort = 'cancel the unfinished operation, if it has changed nothing yet'
 export const acceptNewHostKeys = 'accept the keys of hosts that are not in known_hosts'
 export const allowOldAuth =
@@ -77,7 +79,7 @@ function withInventory(command: Command) {
 export function withExamples<C extends CommandUnknownOpts>(command: C, lines: readonly string[]): C {
   return command
     .exitOverride()
-    .showHelpAfterError(`(${wholeName(command)} --help shows its options)`)
+    .showHelpAfterError(`(${fullCommandName(command)} --help shows its options)`)
     .addHelpText('after', examples(lines))
 }
 
@@ -86,6 +88,6 @@ export function examples(lines: readonly string[]): string {
 }
 
 /** `etcd-deploy snapshot save` */
-export function wholeName(command: CommandUnknownOpts): string {
-  return command.parent === null ? command.name() : `${wholeName(command.parent)} ${command.name()}`
+export function fullCommandName(command: CommandUnknownOpts): string {
+  return command.parent === null ? command.name() : `${fullCommandName(command.parent)} ${command.name()}`
 }

@@ -6,7 +6,9 @@ import { isHealthy } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
-import { guard, guardLinks, guardSize, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { guard, plannedStop, type Stop } from '#preflight/quorum/restart.ts'
+import { stopChecks, type StopCheck } from '#preflight/quorum/stop-checks.ts'
+import { checkClusterSize } from '#preflight/quorum/votes.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
@@ -31,33 +33,53 @@ export async function confirmedOr(
 
 type Asking = Pick<Session, 'cluster' | 'ask' | 'connections' | 'signal'>
 
-/** Runs the quorum check before the first change. The engine repeats it before each restart. Returns the state with the links. */
-export async function confirmQuorumImpact(
+/** The members that a command will restart, and the reason that the user is shown. */
+interface Restarts {
+  names: readonly NodeName[]
+  why: string
+}
+
+/**
+ * Checks before a command's first change that each of these members, if healthy, can be stopped safely, and asks the
+ * user if that needs downtime. The engine, which applies the changes, repeats the checks before each restart. Returns
+ * the observed state, with the peer connections that were read for the checks.
+ */
+export function confirmQuorumImpact(
   session: Asking,
   options: ChangeOptions,
-  { names, why }: { names: readonly NodeName[]; why: string },
+  restarts: Restarts,
+  observed: ObservedState,
+): Promise<ObservedState> {
+  // With `--allow-downtime`, postpone the checks whose cause the run itself may remove. They still apply at the stop.
+  const checks = stopChecks.filter(({ mayClearUp }) => mayClearUp !== true || options.allowDowntime !== true)
+  return confirmStops(session, options, restarts, observed, checks)
+}
+
+/** Works like `confirmQuorumImpact`, but postpones no check. For a command that stops a member without the engine. */
+export async function confirmStops(
+  session: Asking,
+  options: ChangeOptions,
+  { names, why }: Restarts,
   before: ObservedState,
+  checks: readonly StopCheck[] = stopChecks,
 ): Promise<ObservedState> {
   const { cluster, ask } = session
   const healthy = names.filter((name) => isHealthy(reached(before, name)))
+  // The quorum check (`guard`) must know which members reach each other's peer ports, so read that first.
   const observed = healthy.length === 0 ? before : await withPeerPorts(session, before)
-  for (const name of healthy) {
-    const restart = { host: name, what: 'restart the member', why, takesDown: name }
-    // With that consent, members that are down are left to the engine, as the run may repair them first.
-    const refusal =
-      options.allowDowntime === true
-        ? (guardWhileCorrupt(restart, observed) ?? guardLinks(cluster, restart, observed))
-        : guard(cluster, restart, observed)
-    if (refusal === undefined) continue
-    await refuseUnlessAllowed(ask, refusal)
-    options.allowDowntime = true
-  }
+  const refusals = healthy.flatMap((name) => guard(cluster, restartOf(name, why), observed, checks) ?? [])
+  // `allowedBy` is the flag that overrides a refusal. Prefer one without it, as the user's consent would not help.
+  const refusal = refusals.find(({ allowedBy }) => allowedBy === undefined) ?? refusals[0]
+  if (refusal === undefined || (refusal.allowedBy !== undefined && options.allowDowntime === true)) return observed
+  await refuseUnlessAllowed(ask, refusal)
+  // The user has agreed, so the later checks of this run must not ask again.
+  options.allowDowntime = true
   return observed
 }
 
 /**
  * Calls `confirmQuorumImpact` before a restart of all members. If a member is not healthy, the run may repair it first,
- * so only the links are checked now.
+ * so only the network links between the members are checked now.
  */
 export async function confirmRestarts(
   session: Asking,
@@ -70,28 +92,35 @@ export async function confirmRestarts(
   else await refuseLinksAhead(session, { names, why }, observed)
 }
 
-/** For a resumed run, which may start a member before it restarts these: asks now if that needs downtime in any case. */
+/**
+ * Asks now if a restart needs downtime even with all members healthy. For a resumed run, which may start a stopped
+ * member before it restarts the others.
+ */
 export async function confirmUnavoidableDowntime(
   { cluster, ask }: Asking,
   options: ChangeOptions,
-  { names: [name], why }: { names: readonly NodeName[]; why: string },
+  { names: [name], why }: Restarts,
   observed: ObservedState,
 ): Promise<void> {
   if (name === undefined || options.allowDowntime === true) return
-  const refusal = guardSize(cluster, { host: name, what: 'restart the member', why, takesDown: name }, observed)
+  const refusal = checkClusterSize(cluster, plannedStop(restartOf(name, why)), observed)
   if (refusal === undefined) return
-  await refuseUnlessAllowed(ask, refusal)
+  await refuseUnlessAllowed(ask, { ...refusal, allowedBy: '--allow-downtime' })
   options.allowDowntime = true
 }
 
-/** While members are down, refuses the later restarts that broken links would forbid. */
+/** Refuses now if broken links between members would forbid a later restart. Works while some members are down. */
 export async function refuseLinksAhead(
   session: Asking,
-  { names, why }: { names: readonly NodeName[]; why: string },
+  { names, why }: Restarts,
   observed: ObservedState,
 ): Promise<void> {
   if (names.length === 0) return
-  const stops = names.map((host) => ({ host, what: 'restart the member', why, takesDown: host }))
-  const [ahead] = checkLinksAhead(session.cluster, await withPeerPorts(session, observed), () => stops)
-  if (ahead !== undefined) throw ahead.error
+  const stops = names.map((name) => restartOf(name, why))
+  const [problem] = checkLinksAhead(session.cluster, await withPeerPorts(session, observed), () => stops)
+  if (problem !== undefined) throw problem.error
+}
+
+function restartOf(name: NodeName, why: string): Stop {
+  return { host: name, what: 'restart the member', why, takesDown: name }
 }

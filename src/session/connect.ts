@@ -9,6 +9,7 @@ import { timeoutsOf, type Machines } from '#inventory/timeouts.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import type { CommonOptions } from './options.ts'
 
+/** What a command provides for its SSH logins: where to report and to ask, and how long to wait. */
 export interface Connecting {
   command: string
   options: CommonOptions
@@ -22,15 +23,18 @@ export interface Connecting {
   isAttended?: boolean
   /** Hosts that the user has declared dead. The command does not wait long for them. */
   dead?: readonly NodeName[] | undefined
-  /** Any host may be dead. */
+  /** The command does not wait long for any host: all get the short connect timeout of dead hosts. */
   isImpatient?: boolean | undefined
   onConnection?: (name: NodeName, connection: Connection) => void
 }
 
-/** `places`: all SSH addresses of nodes that may have other addresses than in the inventory. */
+/**
+ * Connects to all hosts in parallel. A node whose address is being changed may not be where the inventory says:
+ * `sshAddresses` has all addresses to try for such nodes.
+ */
 export async function connectToAll(
   cluster: Machines & Pick<Cluster, 'concurrency'>,
-  places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
+  sshAddresses: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
   const { options, emit, ask, reveal, signal, attempts, onConnection, isAttended = process.stdin.isTTY } = connecting
@@ -38,7 +42,7 @@ export async function connectToAll(
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
   const targets = cluster.nodes.map(({ name, ssh }): [NodeName, SshTarget] => [name, ssh])
-  return connectAll(new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(places ?? [])]), {
+  return connectAll(new Map<NodeName, SshTarget | readonly SshTarget[]>([...targets, ...(sshAddresses ?? [])]), {
     concurrency: cluster.concurrency,
     signal,
     timeoutMs: cluster.timeouts.connectMs,
@@ -62,53 +66,59 @@ export async function connectToAll(
 }
 
 /**
- * Works like `connectToAll`, and lends root's password to the hosts of members if they ask for it. No other machine may
- * get the password.
+ * Works like `connectToAll`, and sends the password of etcd's root user to a member's host if a script there asks for
+ * it. No other machine may get the password.
  */
 export async function connectToMembers(
   cluster: Cluster,
-  places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
+  sshAddresses: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
-  if (cluster.auth?.root === undefined) return connectToAll(cluster, places, connecting)
+  if (cluster.auth?.root === undefined) return connectToAll(cluster, sshAddresses, connecting)
   const { passwordLender } = await import('#login/lending-hosts.ts')
-  const ofNodes = new Map<string, Connection>()
-  const lendTo = passwordLender({ ...connecting, cluster, connections: ofNodes })
-  const borrowing = new Map<string, Connection>()
+  const plainConnections = new Map<string, Connection>()
+  const addPasswordAccess = passwordLender({ ...connecting, cluster, connections: plainConnections })
+  const wrappedConnections = new Map<string, Connection>()
   const onConnection = (name: NodeName, connection: Connection): void => {
     if (cluster.nodes.some((node) => node.name === name)) {
-      ofNodes.set(name, connection)
-      borrowing.set(name, lendTo(connection))
+      plainConnections.set(name, connection)
+      wrappedConnections.set(name, addPasswordAccess(connection))
     }
-    connecting.onConnection?.(name, borrowing.get(name) ?? connection)
+    connecting.onConnection?.(name, wrappedConnections.get(name) ?? connection)
   }
-  return new Map([...(await connectToAll(cluster, places, { ...connecting, onConnection })), ...borrowing])
+  return new Map([
+    ...(await connectToAll(cluster, sshAddresses, { ...connecting, onConnection })),
+    ...wrappedConnections,
+  ])
 }
 
 /**
- * Connects to all hosts, but waits only for those that are not declared dead. The dead hosts appear in `connections`
- * before `all` resolves.
+ * Connects to all hosts, but waits only for those that are not declared dead. The other hosts are added to
+ * `connections` later, and `all` resolves when it is complete.
  */
 export async function connectToLiving(
   cluster: Cluster,
-  places: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
+  sshAddresses: ReadonlyMap<NodeName, readonly SshTarget[]> | undefined,
   connecting: Connecting,
 ): Promise<{ connections: Map<string, Connection>; all: Promise<void> }> {
   const connections = new Map<string, Connection>()
   const living = cluster.nodes.filter(({ name }) => connecting.dead?.includes(name) !== true)
-  const ofLiving = Promise.withResolvers<void>()
+  const livingConnected = Promise.withResolvers<void>()
   const onConnection = (name: NodeName, connection: Connection): void => {
     connections.set(name, connection)
-    if (living.length < cluster.nodes.length && living.every((node) => connections.has(node.name))) ofLiving.resolve()
-    // The newest shared state may be on a slower host.
+    if (living.length < cluster.nodes.length && living.every((node) => connections.has(node.name)))
+      livingConnected.resolve()
+    // An impatient command starts 1 s after the first host has connected. But if the hosts keep a shared copy of `pki/`
+    // (`state`), it waits for all of them, as the newest copy may be on a slower one.
     if (connecting.isImpatient === true && cluster.state === undefined && connection.kind === 'connected')
-      setTimeout(ofLiving.resolve, 1000).unref()
+      setTimeout(livingConnected.resolve, impatientWaitMs).unref()
   }
-  const all = connectToMembers(cluster, places, { ...connecting, onConnection }).then((inOrder) => {
+  const all = connectToMembers(cluster, sshAddresses, { ...connecting, onConnection }).then((inOrder) => {
+    // The map was filled in the order in which the hosts answered. Restore the order of the inventory.
     connections.clear()
     for (const [name, connection] of inOrder) connections.set(name, connection)
   })
-  await Promise.race([all, ofLiving.promise])
+  await Promise.race([all, livingConnected.promise])
   return { connections, all }
 }
 
@@ -129,22 +139,32 @@ export function reconnecting(cluster: Cluster, connections: Map<string, Connecti
   }
 }
 
+const impatientWaitMs = 1000
+const deadHostConnectMs = 5000
+
+/** The default connect timeout of an inventory. */
+const defaultConnectMs = 20_000
+
 function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead, isImpatient }: Connecting): number {
   const { connectMs } = timeoutsOf(cluster, name)
-  // A longer limit than the default shows that hosts are slow, and a slow host must not count as dead.
-  const isDead = (isImpatient === true || dead?.includes(name) === true) && connectMs <= 20_000
-  return Math.min(connectMs, isDead ? 5000 : (commandTraits(command).connectMs ?? Infinity))
+  // Shorten the timeout for a dead host, unless the user has raised it above the default: then the hosts are slow, and
+  // a slow host must not count as dead.
+  const isShortened = (isImpatient === true || dead?.includes(name) === true) && connectMs <= defaultConnectMs
+  return Math.min(connectMs, isShortened ? deadHostConnectMs : (commandTraits(command).connectMs ?? Infinity))
 }
 
 export function closeAll(connections: ReadonlyMap<string, Connection>): void {
   for (const connection of connections.values()) if (connection.kind === 'connected') connection.host.close()
 }
 
-export function unreachable(connections: ReadonlyMap<string, Connection>): string[] {
+export function unreachableNames(connections: ReadonlyMap<string, Connection>): string[] {
   return [...connections].filter(([, { kind }]) => kind === 'unreachable').map(([name]) => name)
 }
 
-/** Some commands continue without an unreachable host. A host with a wrong key must not pass for one. */
+/**
+ * Returns an error for the hosts with a changed or revoked SSH key. Commands that continue without unreachable hosts
+ * must not mistake these hosts for unreachable.
+ */
 export function wrongKeys(connections: ReadonlyMap<string, Connection>): Error | undefined {
   const errors = [...connections.values()].flatMap((each) =>
     each.kind === 'unreachable' && each.error instanceof HostKeyWrong ? [each.error] : [],
@@ -154,7 +174,10 @@ export function wrongKeys(connections: ReadonlyMap<string, Connection>): Error |
 
 let isSshLoaded = false
 
-/** ssh2 needs its memory only once, so a second check could refuse a limit that suffices. */
+/**
+ * Loads the SSH client, and checks that the process's memory limit leaves room for ssh2's WebAssembly. It checks only
+ * the first time: once ssh2 has allocated that memory, the check could fail although the limit suffices.
+ */
 function loadSsh() {
   if (!isSshLoaded) requireWasmMemory()
   isSshLoaded = true

@@ -14,11 +14,14 @@ export interface Dialog {
   stopListening(): void
 }
 
-type Manner = Partial<Pick<Asking, 'aside' | 'isUnattended'>>
+type DialogOptions = Partial<Pick<Asking, 'aside' | 'isUnattended'>>
 
-/** Every command asks through this. The first Ctrl-C stops the run cleanly, the second one immediately. */
-export function openDialog(options: ChangeOptions, manner: Manner = {}): Dialog {
-  const { aside = (question) => question(), isUnattended } = manner
+/**
+ * Sets up the questions and the signal handling of a command. The first Ctrl-C stops the run cleanly, the second one
+ * immediately.
+ */
+export function openDialog(options: ChangeOptions, dialogOptions: DialogOptions = {}): Dialog {
+  const { aside = (question) => question(), isUnattended } = dialogOptions
   const interruption = new AbortController()
   const { signal } = interruption
   const interrupt = (reason: DeployError): void => interruption.abort(reason)
@@ -31,11 +34,11 @@ export function openDialog(options: ChangeOptions, manner: Manner = {}): Dialog 
   const stopListening = (): void => {
     for (const name of signals) process.off(name, onSignal)
   }
-  const ask = createAsk({ given: givenFlags(options), signal, aside, isUnattended })
+  const ask = createAsk({ given: answeringFlags(options), signal, aside, isUnattended })
   return { ask, reveal: secretReader(ask), signal, interrupt, stopListening }
 }
 
-/** Opens a dialog for the time of `work`, also if that fails. */
+/** Runs `work` with a dialog, and removes the signal handlers afterwards, even if `work` fails. */
 export async function withDialog<T>(options: ChangeOptions, work: (dialog: Dialog) => Promise<T>): Promise<T> {
   const dialog = openDialog(options)
   try {
@@ -48,7 +51,7 @@ export async function withDialog<T>(options: ChangeOptions, work: (dialog: Dialo
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /** Returns the flags that answer questions in advance. */
-export function givenFlags(options: ChangeOptions): Set<string> {
-  const given = Object.entries(options).filter(([, value]) => value === true)
-  return new Set(given.map(([key]) => flagOf(key)))
+export function answeringFlags(options: ChangeOptions): Set<string> {
+  const enabled = Object.entries(options).filter(([, value]) => value === true)
+  return new Set(enabled.map(([key]) => flagOf(key)))
 }

@@ -7,7 +7,7 @@ import type { Additions, Preparing } from '#desired/additions.ts'
 import { declaredOperations, type DeclaresOperations } from '#engine/declared-operations.ts'
 import type { Emit } from '#engine/events.ts'
 import type { LockLog } from '#host/host.ts'
-import type { DeclaresClaim } from '#observe/claim-rules.ts'
+import type { DeclaresHostRecord } from '#observe/claim-rules.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { RecordedOperation } from './operation/recorded.ts'
 import type { BeforeChange } from './operation/snapshot-before.ts'
@@ -25,18 +25,20 @@ export interface Feature extends DeclaresOperations<OperationKind>, DeclaresFile
   /** Loads its sections of `status`. They appear in the order of the features. */
   status?(): Promise<readonly StatusSection[]>
 
-  // The session itself calls the following hooks, for the commands of all features. It may import none of them.
+  // The session calls the following hooks for the commands of all features. They are hooks because src/session must not
+  // import a feature.
 
-  /** Returns what it adds to the desired state of every member. */
+  /** Returns what the feature adds to the desired state of every member. */
   additions?(facts: Preparing): Promise<Additions | undefined>
   /** Secures the data before an operation with `--use-backup`. Returns the backup's name, or undefined if no host can save one. */
   insteadOfSnapshot?: (before: BeforeChange, observed: ObservedState) => Promise<string | undefined>
-  /** Loads its record of a command that may change the cluster. */
+  /** Returns a recorder for the history of a command that may change the cluster. */
   recordRun?(run: Pick<Session, 'cluster' | 'connections'> & { command: string; id: string }): Promise<RunRecorder>
-  /** Loads the work that keeps `pki/` on the hosts. Called only if the inventory has `state`. */
+  /** Loads the code that shares `pki/` through the hosts. Called only if the inventory has `state`. */
   sharesState?: () => Promise<SharesState>
 }
 
+/** Collects the events, consents and exit code of one run, for the history of commands. */
 export interface RunRecorder extends LockLog {
   emit: Emit
   /** The user has agreed to the question that this flag answers. */
@@ -45,16 +47,19 @@ export interface RunRecorder extends LockLog {
   end(code: ExitCode): Promise<void>
 }
 
-export interface OperationKind extends DeclaresClaim {
+/** Declares an operation: a command with several stages, whose record lets it resume after an interruption. */
+export interface OperationKind extends DeclaresHostRecord {
   /**
-   * This function is called only if an operation record is found, which is rare. Without the function, other commands
-   * neither run the stages nor cancel the operation.
+   * Loads the description of the operation, once a record of it is found. If this is absent, other commands can neither
+   * run the operation's stages nor cancel it.
    */
   load?(): Promise<RecordedOperation>
 }
 
+/** Returns all features. The program registers them when it starts. */
 export const features = featuresAs<Feature>
 
+/** Returns the operations of all features, by name. */
 export const operationKinds = declaredOperations<OperationKind>
 
 export async function additionsOfFeatures(facts: Preparing): Promise<Additions[]> {

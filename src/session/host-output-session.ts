@@ -10,13 +10,16 @@ import type { AskPerson } from '#ui/ask.ts'
 import { openRenderer } from '#ui/renderer.ts'
 import { connectToAll, connectToMembers, type Connecting } from './connect.ts'
 import { withDialog, type Dialog } from './dialog.ts'
-import { withFetched, type Opened } from './open.ts'
+import { withFetched, type OpenedCluster } from './open.ts'
 import type { CommonOptions } from './options.ts'
 import { toExitCode } from './print-error.ts'
 import { secretReader } from './secrets.ts'
 import { notesAsWarnings } from './sharing.ts'
 
-/** A running command that prints the output of the hosts, and besides that only errors and warnings. */
+/**
+ * The session of a command such as `exec` or `logs`, which prints the output of the hosts. Of its own, it prints only
+ * errors and warnings.
+ */
 export interface HostOutputSession {
   cluster: Cluster
   state: StoredState
@@ -40,6 +43,7 @@ export interface HostOutputOptions extends CommonOptions {
 /** The exit code that shells report after SIGPIPE: 128 + 13. */
 const brokenPipe = 141
 
+/** Connects to the hosts and runs a command that streams its output. Returns the exit code, and prints any error. */
 export function withHostOutput(
   about: HostOutput,
   options: HostOutputOptions,
@@ -47,9 +51,9 @@ export function withHostOutput(
 ): Promise<number> {
   const run = async (dialog: Dialog): Promise<number> => {
     const { signal } = dialog
-    let isRead = true
+    let isStdoutOpen = true
     const onError = (): void => {
-      isRead = false
+      isStdoutOpen = false
       dialog.interrupt(
         new DeployError({ message: 'the reader of stdout has closed it', exitCode: exitCode.interrupted }),
       )
@@ -57,10 +61,10 @@ export function withHostOutput(
     process.stdout.on('error', onError)
     try {
       const code = await connectAndRun(about, options, dialog, work)
-      if (signal.aborted) return isRead ? exitCode.interrupted : brokenPipe
+      if (signal.aborted) return isStdoutOpen ? exitCode.interrupted : brokenPipe
       return code
     } catch (error) {
-      if (!isRead) return brokenPipe
+      if (!isStdoutOpen) return brokenPipe
       throw signal.aborted ? signal.reason : error
     } finally {
       process.stdout.off('error', onError)
@@ -78,11 +82,11 @@ async function connectAndRun(
   const { signal } = dialog
   const ask = unlessQuiet(dialog.ask)
   const reveal = secretReader(ask)
-  const written = await loadInventory(options.inventory)
+  const inventoryCluster = await loadInventory(options.inventory)
   const emit = notesAsWarnings(await eventPrinter(options))
   const context = { command, options, emit, ask, reveal, attempts: attempts() }
-  const sessionOf = ({ cluster, state, connections, on }: Opened): HostOutputSession => ({
-    cluster: { ...cluster, nodes: cluster.nodes.filter(({ name }) => on?.has(name) ?? true) },
+  const sessionOf = ({ cluster, state, connections, on: selectedNodes }: OpenedCluster): HostOutputSession => ({
+    cluster: { ...cluster, nodes: cluster.nodes.filter(({ name }) => selectedNodes?.has(name) ?? true) },
     state,
     connections,
     signal,
@@ -90,22 +94,23 @@ async function connectAndRun(
     async reconnect(name) {
       const nodes = cluster.nodes.filter((node) => node.name === name)
       const machines = (cluster.deliveries ?? []).map(({ machine }) => machine).filter((each) => each.name === name)
+      // The command is printing by now, so it must ask no more questions.
       ask.isQuiet = true
-      const found = await whileConnecting(signal, (attempt) => {
-        const how = { ...context, isAttended: false, signal: attempt }
+      const reconnected = await whileConnecting(signal, (connectSignal) => {
+        const connecting = { ...context, isAttended: false, signal: connectSignal }
         return nodes.length > 0
-          ? connectToMembers({ ...cluster, nodes }, undefined, how)
-          : connectToAll({ ...cluster, nodes: machines }, undefined, how)
+          ? connectToMembers({ ...cluster, nodes }, undefined, connecting)
+          : connectToAll({ ...cluster, nodes: machines }, undefined, connecting)
       })
-      return found.get(name) ?? { kind: 'unreachable', error: new Error(`${name} is not in the inventory`) }
+      return reconnected.get(name) ?? { kind: 'unreachable', error: new Error(`${name} is not in the inventory`) }
     },
   })
-  return whileConnecting(signal, (attempt, endAttempt) => {
-    const begin = (opened: Opened): Promise<number> => {
-      endAttempt()
+  return whileConnecting(signal, (connectSignal, onConnected) => {
+    const begin = (opened: OpenedCluster): Promise<number> => {
+      onConnected()
       return work(sessionOf(opened))
     }
-    return withFetched(written, { ...context, signal: attempt }, begin, {
+    return withFetched(inventoryCluster, { ...context, signal: connectSignal }, begin, {
       adapt: async ({ cluster }) => adapt(cluster),
       on: options.on,
       reachesOnlyNamed: true,
@@ -113,7 +118,10 @@ async function connectAndRun(
   })
 }
 
-/** The signal aborts only connection attempts. Open connections are still needed to stop the commands on the hosts. */
+/**
+ * Runs `work` with a signal that follows `signal` only until `work` calls `end`, once it has connected. So Ctrl-C
+ * aborts connection attempts, but closes no open connections, which are still needed to stop the commands on the hosts.
+ */
 async function whileConnecting<T>(
   signal: AbortSignal,
   work: (signal: AbortSignal, end: () => void) => Promise<T>,
@@ -134,23 +142,24 @@ async function eventPrinter({ json, verbose }: CommonOptions): Promise<Emit> {
   }
 }
 
+/** Returns a function that writes to stdout or stderr. If the stream is full, it returns a promise to wait for. */
 export function outputWriter(): HostOutputSession['write'] {
-  const full = new Map<string, Promise<void>>()
+  const pendingDrains = new Map<string, Promise<void>>()
   return (name, text) => {
     const stream = process[name]
     // A closed pipe never drains.
     if (stream.write(text) || stream.errored !== null) return undefined
     const drained =
-      full.get(name) ??
+      pendingDrains.get(name) ??
       new Promise<void>((resolve) => {
         const resume = (): void => {
           stream.off('drain', resume).off('error', resume)
-          full.delete(name)
+          pendingDrains.delete(name)
           resolve()
         }
         stream.on('drain', resume).on('error', resume)
       })
-    full.set(name, drained)
+    pendingDrains.set(name, drained)
     return drained
   }
 }

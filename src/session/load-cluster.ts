@@ -1,7 +1,7 @@
 import type { Emit } from '#engine/events.ts'
 import type { Cluster, RevealSecret } from '#inventory/model.ts'
 import { openState, type StoredState } from '#state/state.ts'
-import { sharerOf } from './sharing.ts'
+import { loadSharer } from './sharing.ts'
 
 /** What the controller has of a cluster before it connects to a host. */
 export interface LocalCluster {
@@ -10,16 +10,18 @@ export interface LocalCluster {
 }
 
 /**
- * Every kind of session begins here. With shared state, the cluster may have the values that were applied last, instead
- * of those of an old file. A command that fetches nothing gives `emit`, for the warning about that.
+ * Chooses the cluster to work on, and opens its stored state. Every kind of session begins here. With shared state, the
+ * values that were last applied may replace those of an outdated inventory file. A command that fetches no state passes
+ * `emit`, to get the warning about that.
  */
-export async function clusterFor(
-  written: Cluster,
+export async function openLocalCluster(
+  inventoryCluster: Cluster,
   command: string | undefined,
   reveal: RevealSecret,
   emit?: Emit,
 ): Promise<LocalCluster> {
-  const cluster = (await (await sharerOf(written))?.workingCluster(written, command, emit)) ?? written
+  const cluster =
+    (await (await loadSharer(inventoryCluster))?.workingCluster(inventoryCluster, command, emit)) ?? inventoryCluster
   return withStoredState(cluster, reveal)
 }
 

@@ -6,11 +6,11 @@ import type { Cluster, RevealSecret } from '#inventory/model.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StoredState } from '#state/state.ts'
 import type { AskPerson } from '#ui/ask.ts'
-import { colorsOf, type Colors } from '#ui/colors.ts'
+import { loadColorsFor, type Colors } from '#ui/colors.ts'
 import { adviceOf } from '#ui/phrases.ts'
 import { remarkLine } from '#ui/text.ts'
 import { openDialog } from './dialog.ts'
-import { clusterFor, type LocalCluster } from './load-cluster.ts'
+import { openLocalCluster, type LocalCluster } from './load-cluster.ts'
 import type { CommonOptions } from './options.ts'
 import { toExitCode } from './print-error.ts'
 
@@ -28,30 +28,32 @@ export interface LocalSession {
 }
 
 /**
- * How a local command uses the shared state, for which it must connect to the hosts. Each string is the command's name.
+ * If the inventory has `state`, the hosts keep a shared copy of `pki/` for all administrators. This says how a local
+ * command uses that copy, for which it must connect after all. Each string is the command's name.
  */
 interface WithSharedState {
-  /** It changes `pki/`: it fetches a newer state, holds the locks, and stores the result. */
+  /** The command changes `pki/`. The session fetches a newer state, holds the locks, and stores the result. */
   changes?: string
   /** Returns whether this run will change `pki/`. If not, the command does not connect. */
   changesIf?: (cluster: Cluster, store: PkiStore | undefined) => boolean
-  /** It only needs the newest `pki/`. */
+  /** The command only reads `pki/`. The session fetches a newer state first. */
   fetches?: string
 }
 
+/** Loads the inventory and `pki/`, and runs `work`. Prints any error, and returns the exit code. */
 export function withLocalSession(
   { changes, changesIf, fetches, ...options }: CommonOptions & WithSharedState,
   work: (session: LocalSession) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const colors = await colorsOf('stderr')
+    const colors = await loadColorsFor('stderr')
     const { ask, reveal, signal, stopListening } = openDialog(options)
     // Local work has nothing to clean up after Ctrl-C.
     stopListening()
     const printNote = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
-    const written = await loadInventory(options.inventory, { connects: false })
-    if (written.state !== undefined && changes !== undefined) {
-      const { cluster, state } = await clusterFor(written, changes, reveal)
+    const inventoryCluster = await loadInventory(options.inventory, { connects: false })
+    if (inventoryCluster.state !== undefined && changes !== undefined) {
+      const { cluster, state } = await openLocalCluster(inventoryCluster, changes, reveal)
       if (changesIf?.(cluster, await state.openPki()) !== false)
         return (await import('./connected-local.ts')).changingSharedState({ colors }, changes, options, work)
     }
@@ -59,13 +61,13 @@ export function withLocalSession(
       if (event.type === 'note' || event.type === 'warning') printNote(event.message)
       for (const line of adviceOf(event)) process.stderr.write(`${line}\n`)
     }
-    const fetched = async (command: string): Promise<LocalCluster> => {
+    const fetchFirst = async (command: string): Promise<LocalCluster> => {
       const { withFetched } = await import('./open.ts')
-      return withFetched(written, { command, options, emit, ask, reveal, signal }, async (opened) => opened)
+      return withFetched(inventoryCluster, { command, options, emit, ask, reveal, signal }, async (opened) => opened)
     }
-    const { cluster, state } = await (written.state !== undefined && fetches !== undefined
-      ? fetched(fetches)
-      : clusterFor(written, undefined, reveal, emit))
+    const { cluster, state } = await (inventoryCluster.state !== undefined && fetches !== undefined
+      ? fetchFirst(fetches)
+      : openLocalCluster(inventoryCluster, undefined, reveal, emit))
     return work({ cluster, state, ask, reveal, printNote, colors, store: await state.openPkiToSign() })
   })
 }

@@ -18,8 +18,11 @@ export function flagOf(option: string): string {
   return `--${option.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`
 }
 
+const secondsPerDay = 86_400
+const maxDays = 36_500
+
 /** Parses a whole number of days, such as `30`, `30d` or `720h`. Returns undefined if it is invalid. */
 export function daysOf(text: string): number | undefined {
-  const days = (parseSeconds(/^\s*\d+\s*$/.test(text) ? `${text}d` : text) ?? NaN) / 86_400
-  return Number.isInteger(days) && days <= 36_500 ? days : undefined
+  const days = (parseSeconds(/^\s*\d+\s*$/.test(text) ? `${text}d` : text) ?? NaN) / secondsPerDay
+  return Number.isInteger(days) && days <= maxDays ? days : undefined
 }

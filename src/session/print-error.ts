@@ -1,11 +1,11 @@
 import type { ExitCode } from '#base/errors.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
 import { jsonLine } from '#ui/json.ts'
 
 /** Prints an error as text on stderr. */
 export async function wordFailure(error: unknown): Promise<void> {
-  process.stderr.write(`${wordError(error, await colorsOf('stderr'))}\n`)
+  process.stderr.write(`${wordError(error, await loadColorsFor('stderr'))}\n`)
 }
 
 /** Prints an error as JSON on stdout, in place of the result. */

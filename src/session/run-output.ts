@@ -5,7 +5,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { errorJson } from '#ui/errors.ts'
 import { chooseRenderer, openRenderer, silentUntilChange } from '#ui/renderer.ts'
 import { openRunLog, type RunLog } from '#ui/run-log.ts'
-import { unreachable } from './connect.ts'
+import { unreachableNames } from './connect.ts'
 import type { CommonOptions } from './options.ts'
 import { answerFailure, wordFailure } from './print-error.ts'
 
@@ -19,7 +19,11 @@ export interface OutputOptions {
   printsHostOutput?: true
 }
 
-/** Opens all that a run prints: its events, its log, its answer and its summary. `listener` gets the events, too. */
+/**
+ * Opens the output of one run of a command. `emit` sends an event to the terminal, the log file and `listener`.
+ * `answer` takes the command's result for stdout. `begin` and `end` frame the run, and `aside` hides the live view
+ * while a question is asked.
+ */
 export async function openRunOutput(
   { command, stdout = 'events', silentUnlessChanging = false, printsHostOutput }: OutputOptions,
   options: CommonOptions,
@@ -27,9 +31,12 @@ export async function openRunOutput(
 ) {
   const begunMs = performance.now()
   const verbose = options.verbose === true
-  const json = options.json === true && stdout === 'events'
+  const printsJsonEvents = options.json === true && stdout === 'events'
   const isTTY = process.stderr.isTTY && printsHostOutput !== true
-  const renderer = await openRenderer(chooseRenderer({ json, isTTY, env: process.env, verbose }), verbose)
+  const renderer = await openRenderer(
+    chooseRenderer({ json: printsJsonEvents, isTTY, env: process.env, verbose }),
+    verbose,
+  )
   const render = silentUnlessChanging ? silentUntilChange(renderer.emit) : renderer.emit
   const progress: RunProgress = { changed: new Set(), restarted: new Set() }
   const warned = new Set<string>()
@@ -44,12 +51,13 @@ export async function openRunOutput(
     }
     if (event.type === 'pause') progress.pausedAfter = event.stage
     if (event.type === 'note' && event.stateChanged === true) progress.stateChanged = true
-    for (const each of [render, log?.emit, listener]) each?.(event)
+    for (const receiver of [render, log?.emit, listener]) receiver?.(event)
   }
 
+  /** The result is normally held back until the end, and dropped if the run fails. */
   function answer(text: string): void {
     // Events and the answer share stdout, so print the answer immediately.
-    if (json) process.stdout.write(text)
+    if (printsJsonEvents) process.stdout.write(text)
     else answers.push(text)
   }
 
@@ -80,6 +88,9 @@ export async function openRunOutput(
   return { emit, answer, progress, aside: renderer.aside, begin, end, closeLog: () => log?.close() }
 }
 
+/**
+ * What the run has done so far, for its summary: the hosts that it has changed and restarted, and where it has paused.
+ */
 type RunProgress = { changed: Set<string>; restarted: Set<string> } & Pick<RunSummary, 'pausedAfter' | 'stateChanged'>
 
 function summaryOf(
@@ -88,14 +99,14 @@ function summaryOf(
   { changed, restarted, ...rest }: RunProgress,
 ): RunSummary {
   const names = [...connections.keys()]
-  const absent = unreachable(connections)
+  const unreachableHosts = unreachableNames(connections)
   const hosts = [...connections.values()].flatMap((each) => (each.kind === 'connected' ? [each.host] : []))
   return {
     durationMs: Math.round(performance.now() - begunMs),
     changed: [...changed].toSorted((one, other) => names.indexOf(one) - names.indexOf(other)),
     restarted: [...restarted],
-    unchanged: names.filter((name) => !changed.has(name) && !absent.includes(name)),
-    unreachable: absent,
+    unchanged: names.filter((name) => !changed.has(name) && !unreachableHosts.includes(name)),
+    unreachable: unreachableHosts,
     ...rest,
     commands: Object.fromEntries(hosts.map(({ name, cost }) => [name, cost.commands])),
     bytesSent: Object.fromEntries(hosts.map(({ name, cost }) => [name, cost.bytesSent])),

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { basename } from 'node:path'
 
-import { DeployErrors, type ExitCode } from '#base/errors.ts'
+import { DeployErrors, exitCode, type ExitCode } from '#base/errors.ts'
 import { administratorAtHost } from '#base/own-user.ts'
 import { installFolders, layoutOf } from '#deployed/layout.ts'
 import { commandTraits } from '#engine/command-traits.ts'
@@ -22,35 +22,48 @@ import { closeAll, reconnecting, wrongKeys } from './connect.ts'
 import { openDialog } from './dialog.ts'
 import { features, type RunRecorder } from './feature.ts'
 import { explainUnfinished } from './live-run.ts'
-import { openCluster, type Opened, type Reaching } from './open.ts'
+import { openCluster, type OpenedCluster, type ConnectOverrides } from './open.ts'
 import type { ChangeOptions } from './options.ts'
 import { openRunOutput, type OutputOptions } from './run-output.ts'
 import { fetchSharedState, withSharedState, type Sharing } from './sharing.ts'
 
-/** The inventory, connections and output of a running command. */
+/** The inventory, connections and output of a running command. `withSession` creates it, and commands pass it on. */
 export interface Session {
   cluster: Cluster
+  /** The controller's files about the cluster: `pki/` and the operation record. */
   state: StoredState
-  /** Present if the inventory has `state`. */
+  /** Present if the inventory has `state`: the hosts then keep a shared copy of `pki/` and the inventory. */
   sharing?: Sharing
-  /** Present if the run has begun before the check for a newer shared state. It must wait for that to write `pki/` before its first probe. */
+  /**
+   * To save a round trip, a run may start before it has checked for a newer shared state; its first read of the hosts
+   * then does that. Await this before a write to `pki/` that may come earlier than that read.
+   */
   untilStateIsChecked?: () => Promise<void>
   connections: ReadonlyMap<string, Connection>
   emit: Emit
   ask: AskPerson
   answered: Answered
   signal: AbortSignal
+  /** Identifies this run as the holder of the host locks. Each script that changes a host checks it there. */
   fence: Fence
+  /** Keeps the host locks between the parts of a command that each take them. */
   keptLocks?: KeptLocks
+  /** The nodes of `--on`, or undefined for all nodes. */
   on: ReadonlySet<string> | undefined
+  /** Reads a secret from its source: a prompt, an environment variable or a file. */
   reveal: RevealSecret
   /** Prints the result of the command on stdout, after all events. */
   answer(text: string): void
-  /** Hosts that were changed, for the summary. */
+  /** The hosts that were changed, and the members that were restarted. The summary shows both. */
   changed: Set<string>
   restarted: Set<string>
-  /** The steps that can cut clients off. The command ends with a check that their clients are back. */
+  /**
+   * The steps of this command that may have disconnected clients. The command ends with a check that those clients are
+   * back.
+   */
   watched: WatchedStep[]
+  /** Makes the exit code 4 instead of 0, for something that the command has warned of and could not finish. */
+  needsAttention?(): void
 }
 
 /** What the user has answered or was shown in this run, so that no question or warning is repeated. */
@@ -59,6 +72,8 @@ export interface Answered {
   allowsOlderFiles?: true
   /** Whether a replaced password may be set again, by user. */
   allowsOldPassword?: ReadonlyMap<string, boolean>
+  /** The answers to questions about changes of users and roles, by question. */
+  aboutUsers?: ReadonlyMap<string, boolean>
   /** The changes of users that a restore has announced. */
   announcedUsers?: string
 }
@@ -66,27 +81,33 @@ export interface Answered {
 /** Replaces the connection of the session to one host, as after its reboot. */
 export type Reconnect = (name: NodeName) => Promise<void>
 
-export interface EventSessionOptions extends Reaching, OutputOptions {
+export interface EventSessionOptions extends ConnectOverrides, OutputOptions {
   /** Treats every question as if there were no terminal. */
   isUnattended?: true
   /** Hosts that the user has told the command to ignore, so that their keys do not matter. */
   without?: ReadonlySet<NodeName>
 }
 
-/** Connects to the hosts, reports the command's events, and ends with a summary. It never throws. */
+/**
+ * The frame of a command that works on hosts: loads the inventory, connects, fetches the shared state, runs `work`, and
+ * prints the summary or the error. Returns the exit code, and never throws.
+ */
 export async function withSession(
   { isUnattended, without, ...about }: EventSessionOptions,
   options: ChangeOptions,
   work: (session: Session, reconnect: Reconnect, connected: Promise<void>) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   const { command } = about
+  // Writes this run into the history of commands, unless it only reads.
   let recorder: RunRecorder | undefined
   const output = await openRunOutput(about, options, (event) => recorder?.emit(event))
   const { emit, answer, progress } = output
   const keptLocks = new KeptLocks(emit)
-  // A question may stay open for hours, and must not block a colleague's repair or a nightly job.
-  const aside = <T>(question: () => Promise<T>): Promise<T> => keptLocks.release().then(() => output.aside(question))
-  const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside, isUnattended })
+  // Release the locks before a question. It may stay open for hours, and must not block a colleague's repair or a
+  // nightly job.
+  const askUnlocked = <T>(question: () => Promise<T>): Promise<T> =>
+    keptLocks.release().then(() => output.aside(question))
+  const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside: askUnlocked, isUnattended })
   const confirm = async (question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean> => {
     const isConfirmed = await dialog.ask.confirm(question, flag, withdrawn)
     if (isConfirmed) recorder?.onConsent(flag)
@@ -96,23 +117,35 @@ export async function withSession(
   const watched: WatchedStep[] = []
   let connections = new Map<string, Connection>()
   let code: ExitCode
+  let isAttentionNeeded = false
   let failure: { error: unknown } | undefined
   const { kind, warnsOfInventory, stopsAtWrongKey = kind === 'changes' } = commandTraits(command)
   const beforeConnecting = (cluster: Cluster): void => output.begin(cluster, warnsOfInventory ? cluster.warnings : [])
   const onConnections = (open: Map<string, Connection>): void => void (connections = open)
-  const run = async ({ cluster, state, on, connecting, connected }: Opened): Promise<ExitCode> => {
-    const needed = [...connections].filter(([name]) => on?.has(name) !== false && without?.has(name) !== true)
-    const refusal = stopsAtWrongKey ? wrongKeys(new Map(needed)) : undefined
+  const run = async ({
+    cluster,
+    state,
+    on: selectedNodes,
+    connecting,
+    connected,
+  }: OpenedCluster): Promise<ExitCode> => {
+    const neededConnections = [...connections].filter(
+      ([name]) => selectedNodes?.has(name) !== false && without?.has(name) !== true,
+    )
+    // By default, a command that changes hosts refuses if one of them has presented a wrong SSH host key.
+    const refusal = stopsAtWrongKey ? wrongKeys(new Map(neededConnections)) : undefined
     if (refusal !== undefined) {
-      // A newer state may say that the member has left this address, which another machine has now.
+      // A newer shared state may show that the member has moved, and that another machine has this address now. In that
+      // case the fetch throws, and `openCluster` starts again with the new addresses.
       await fetchSharedState({ ...connecting, cluster, state, connections }, command)
       throw refusal
     }
     const holder = `${administratorAtHost()}, etcd-deploy ${command}, since ${new Date().toISOString()}`
     const token = randomBytes(16).toString('hex')
-    const recording = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)
-    recorder = await recording?.recordRun?.({ cluster, connections, command, id: token })
+    const historyFeature = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)
+    recorder = await historyFeature?.recordRun?.({ cluster, connections, command, id: token })
     const fence = { dir: layoutOf(cluster).lockDir, folders: installFolders(cluster), token, holder, log: recorder }
+    // `progress` adds the sets `changed` and `restarted`, from which the summary is made.
     const session = {
       cluster,
       state,
@@ -124,9 +157,10 @@ export async function withSession(
       signal,
       fence,
       keptLocks,
-      on,
+      on: selectedNodes,
       answer,
       watched,
+      needsAttention: () => void (isAttentionNeeded = true),
       ...progress,
     }
     const reconnect = reconnecting(cluster, connections, connecting)
@@ -140,9 +174,12 @@ export async function withSession(
     const connecting = { command, options, emit, ask, reveal, signal }
     const opening = { ...about, on: options.on, beforeConnecting, onConnections }
     code = await openCluster(await loadInventory(options.inventory), connecting, opening, run)
+    // `differs` is the exit code 4, which also stands for anything that needs attention.
+    if (isAttentionNeeded && code === exitCode.done) code = exitCode.differs
+    // Some steps may have disconnected etcd's clients, so check that these are back.
     if (watched.length > 0) code = await (await import('./clients/at-end.ts')).reportClientsAfter(code, watched)
   } catch (error) {
-    failure = { error: signal.aborted ? signal.reason : await withLines(error) }
+    failure = { error: signal.aborted ? signal.reason : await withLineNumbers(error) }
     code = exitCodeOf(failure.error)
     if (watched.length > 0 && progress.changed.size > 0 && !signal.aborted)
       await (await import('./clients/at-end.ts')).reportClientsAfterFailure(error, watched)
@@ -163,11 +200,11 @@ export function contextOf(session: Session, { allowDowntime }: Pick<ChangeOption
 }
 
 /** Adds line numbers to errors about the inventory. The file is parsed only after an error, as this is slow. */
-async function withLines(error: unknown): Promise<unknown> {
-  const found = (error instanceof DeployErrors ? error.problems : [error]).filter(
+async function withLineNumbers(error: unknown): Promise<unknown> {
+  const mistakes = (error instanceof DeployErrors ? error.problems : [error]).filter(
     (each) => each instanceof InventoryMistake,
   )
-  const [first] = found
+  const [first] = mistakes
   if (first === undefined) return error
   const { file } = first.place
   const [{ linesOf }, source] = await Promise.all([
@@ -175,7 +212,8 @@ async function withLines(error: unknown): Promise<unknown> {
     readSource(file).catch(() => ''),
   ])
   const lineOf = linesOf(source)
-  for (const { place, next } of found) {
+  for (const { place, next } of mistakes) {
+    // `correction` is the index of the line of advice that says how to fix the mistake.
     const { path, correction = 0 } = place
     const line = lineOf(path)
     if (line !== undefined) next[correction] = `${basename(file)}:${line}: ${next[correction]}`

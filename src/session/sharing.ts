@@ -6,10 +6,13 @@ import { features } from './feature.ts'
 import type { ChangeOptions } from './options.ts'
 import type { Session } from './session.ts'
 
-/** What a feature does if the inventory has `state`. The session of a cluster without it never loads this. */
+/**
+ * The hooks of the feature that shares `pki/` and the inventory between controllers, through the hosts. It is loaded
+ * only if the inventory has `state`.
+ */
 export interface SharesState {
   /** Returns the cluster of the local file, or the applied one if the file is old and the command does not apply it. */
-  workingCluster(written: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster>
+  workingCluster(inventoryCluster: Cluster, command: string | undefined, emit?: Emit): Promise<Cluster>
   /**
    * Fetches a newer state before `work`, and stores the changes that `work` makes. `work` may be called again if it has
    * only read the hosts.
@@ -19,17 +22,24 @@ export interface SharesState {
   fetch(session: FetchingSession, command: string): Promise<void>
 }
 
-/** Thrown before the work begins, if a fetch or an update of the file has changed the values to work with. */
+/**
+ * Makes `openCluster` start again. Thrown before the work begins, if a fetched state or an update of the inventory file
+ * has changed the cluster to work on.
+ */
 export class Reopen extends Error {
-  /** The cluster of the local file, which Node.js would not load again. */
+  /**
+   * The cluster of the inventory file. It is passed along because Node.js caches the module, and would not load the
+   * file again.
+   */
   readonly written: Cluster
 
-  constructor(written: Cluster) {
+  constructor(inventoryCluster: Cluster) {
     super('the session must begin again')
-    this.written = written
+    this.written = inventoryCluster
   }
 }
 
+/** The command that runs with the shared state, and its options. */
 export interface SharedRun {
   command: string
   options: ChangeOptions
@@ -39,16 +49,26 @@ export type FetchingSession = Pick<Session, 'cluster' | 'state' | 'connections' 
 
 /** The shared state during one run. */
 export interface Sharing {
-  /** Why the state of the hosts was not fetched. It may say that a secret of this controller was replaced. */
+  /**
+   * Why the shared state could not be fetched. If set, the run cannot know whether another administrator has replaced a
+   * secret.
+   */
   readonly notFetched: DeployError | undefined
   /**
    * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state
    * could not be stored, and asks before the run undoes the inventory of another administrator.
    */
   beforeApplying(part: 'all' | 'certificates'): Promise<void>
-  /** Derives a key, so it is called only once there is work to do, but before a snapshot or a question. */
+  /**
+   * Verifies the passphrase of the shared state. Deriving the key is slow, so call this only once there is work to do,
+   * but before a snapshot or a question.
+   */
   provePassphrase(): Promise<void>
-  /** If the command works with the applied values, edits those instead of the file, and returns their cluster. */
+  /**
+   * If the local inventory file is older than the one that was applied last, a command may work with the applied one
+   * instead. This then makes the edit in those values, and returns the resulting cluster. Otherwise it returns
+   * undefined.
+   */
   editApplied(change: FileEdit): Promise<Cluster | undefined>
   /** Reports that the command has edited the inventory. */
   inventoryEdited(cluster: Cluster): void
@@ -56,20 +76,21 @@ export interface Sharing {
   changing<T>(work: () => Promise<T>): Promise<T>
 }
 
+/** Runs `work` inside `SharesState.around`, or directly if the inventory has no `state`. */
 export async function withSharedState(
   session: Session,
   run: SharedRun,
   work: (session: Session) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  return (await sharerOf(session.cluster))?.around(session, run, work) ?? work(session)
+  return (await loadSharer(session.cluster))?.around(session, run, work) ?? work(session)
 }
 
 /** For commands that connect without `withSession`. */
 export async function fetchSharedState(session: FetchingSession, command: string): Promise<void> {
-  await (await sharerOf(session.cluster))?.fetch(session, command)
+  await (await loadSharer(session.cluster))?.fetch(session, command)
 }
 
-export async function sharerOf({ state }: Cluster): Promise<SharesState | undefined> {
+export async function loadSharer({ state }: Cluster): Promise<SharesState | undefined> {
   if (state === undefined) return undefined
   return features()
     .find(({ sharesState }) => sharesState !== undefined)

@@ -19,7 +19,7 @@ export interface StatusSection<Json = object, Found = unknown> {
   readEarly?(context: ObserveContext): Promise<Found | undefined>
   /** Reads other machines as soon as `status` starts. This needs logins, so `--watch` does it only once a minute. */
   readMachines?(context: MachineContext): Promise<Found>
-  evaluate(facts: StatusFacts, found: Found | undefined): { json: Json; warnings?: StatusWarning[] }
+  evaluate(facts: StatusFacts, reading: Found | undefined): { json: Json; warnings?: StatusWarning[] }
   /** Returns true to make the exit code 4. */
   needsAttention(json: Json): boolean
   /** Returns the lines below the table, which name only problems and their fixes. */
@@ -30,7 +30,7 @@ export interface StatusSection<Json = object, Found = unknown> {
   insteadOfUp?(json: Json): string | undefined
   metrics?: readonly Metric<Json>[]
   /** Returns further certificates for the metric of their expiry. */
-  expiries?(json: Json): Expiry[]
+  expiries?(json: Json): CertificateExpiry[]
   /** Returns what the column CERTS counts, besides the members, in the table of several clusters. */
   certsColumn?(json: Json): { notAfter: string[]; isDue: boolean }
 }
@@ -39,6 +39,7 @@ export interface StatusSection<Json = object, Found = unknown> {
 export interface StatusFacts {
   cluster: Cluster
   observed: ObservedState
+  /** What connections to each member's ports have shown: the certificates that it presents, and its metrics. */
   wire: ReadonlyMap<NodeName, ObservedWire>
   /** Members that connect to their peers from an address that their certificate does not name. */
   rejected?: readonly RejectedSource[]
@@ -66,12 +67,12 @@ export type Severity = 'error' | 'attention' | 'note'
 export interface Metric<Json> {
   name: string
   help: string
-  samples(json: Json): Sample[]
+  samples(json: Json): MetricSample[]
 }
 
-export type Sample = [labels: Record<string, string>, value: number]
+export type MetricSample = [labels: Record<string, string>, value: number]
 
-export interface Expiry {
+export interface CertificateExpiry {
   host: string
   use: string
   notAfter: string | null

@@ -1,4 +1,4 @@
-import { holding, takeLocks, type Locks } from '#engine/locks.ts'
+import { releasingLocksAfter, takeLocks, type Locks } from '#engine/locks.ts'
 import type { Observer } from '#engine/run-context.ts'
 import { contextOf, type Session } from './session.ts'
 
@@ -13,5 +13,10 @@ export async function withLocks<T>(
 ): Promise<T> {
   const locks = await takeLocks(session.connections, session.fence, { ...contextOf(session), probes })
   const signal = AbortSignal.any([session.signal, locks.lost])
-  return holding(locks, async () => work({ ...session, signal }, locks.readings))
+  return releasingLocksAfter(locks, async () => work({ ...session, signal }, locks.readings))
+}
+
+/** Keeps the locks between the parts of `work` that take them, so that no other run can act in between. */
+export function keepingLocks<T>({ keptLocks }: Session, work: () => Promise<T>): Promise<T> {
+  return keptLocks?.during(work) ?? work()
 }

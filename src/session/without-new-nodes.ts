@@ -5,13 +5,13 @@ import type { ObservedState } from '#observe/state.ts'
 import type { Session } from './session.ts'
 
 /**
- * Returns the session without nodes that are not members yet, so that they do not stand in the way of an operation on
- * the members: `member add` may need that operation first. Keeps the nodes of `named`, which the operation is about.
+ * Returns the session without the nodes that are not members yet. They must not block an operation on the members,
+ * because `member add` may need that operation first. Keeps the nodes in `named`, which the operation is about.
  */
 export function withoutNewNodes(session: Session, observed: ObservedState, named: readonly NodeName[] = []): Session {
   const { cluster } = session
-  const left = newNodes(cluster, observed).filter(({ name }) => !named.includes(name))
-  const nodes = cluster.nodes.filter((node) => !left.includes(node))
+  const excluded = newNodes(cluster, observed).filter(({ name }) => !named.includes(name))
+  const nodes = cluster.nodes.filter((node) => !excluded.includes(node))
   return amongNodes(session, nodes)
 }
 

@@ -9,9 +9,9 @@ import type { ObserveContext } from '#observe/hosts.ts'
 import { EarlierCopyKept, receiveSnapshot, SourceFailed } from '#transfer/receive.ts'
 
 /**
- * Copies the database of a stopped member, and appends its SHA-256, which makes it an ordinary snapshot. Replaces an
- * earlier copy, or returns false if the database is damaged. With `mayBeInUse`, the member may run. Such a copy may be
- * inconsistent, so never restore it.
+ * Copies the database of a stopped member to `file`, and appends its SHA-256, which makes it an ordinary snapshot. An
+ * earlier copy in `file` is replaced, unless the new one is damaged: then it stays, and this returns false. With
+ * `mayBeInUse`, the member may run. Such a copy may be inconsistent, so never restore it.
  */
 export async function copyDatabase(
   { cluster, connections, signal, emit }: ObserveContext,

@@ -4,16 +4,21 @@ import { dirname, resolve } from 'node:path'
 import { runScript } from '#engine/run-script.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import { abandonedParts } from '#transfer/part-files.ts'
-import type { Kept } from './large.ts'
+import type { SnapshotOnHost } from './large.ts'
 import { findKeptScript, isKeptFolder, parseHeader } from './save-script.ts'
 
+/** A download that can be resumed: the node whose host has the snapshot, and the age of that snapshot in seconds. */
 export interface Interrupted {
   node: string
   ageS: number
-  kept: Required<Kept>
+  /** The snapshot that is still on the host. */
+  kept: Required<SnapshotOnHost>
 }
 
-/** Names the part on the controller. The file that it becomes can have another name in each run. */
+/**
+ * Names the partial download on the controller. The name does not depend on the target file, which may differ in each
+ * run.
+ */
 export function partName(clusterId: string, token: string, node: string): string {
   return `snapshot-${clusterId}-${token}-${node}`
 }

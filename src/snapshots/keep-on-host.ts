@@ -13,7 +13,8 @@ import { snapshotSources } from './take.ts'
 
 /**
  * Saves a verified snapshot on a host that stays in the cluster, for clusters without backups. The snapshot is never
- * deleted automatically.
+ * deleted automatically. It avoids `without`, a member whose data may be damaged, and `leaving`, a node that the
+ * command removes.
  */
 export async function keepOnHost(
   { of: session, without, leaving }: { of: ObserveContext; without?: string | undefined; leaving?: string | undefined },
@@ -36,7 +37,7 @@ async function saveOn(
 ): Promise<void> {
   const host = hostOf(connections, node.name)
   const file = `${keptDirectory(cluster)}/${name}`
-  // The member must keep room for a defragmentation.
+  // Require twice the size of the database, so that the member still has disk space for a defragmentation.
   const neededKiB = 2 * Math.ceil(sizeBytes / 1024) + 128 * 1024
   const limitMs = saveTimeoutMs(sizeBytes)
   const numbers = [neededKiB, Math.ceil(limitMs / 1000), sizeBytes].map(String)

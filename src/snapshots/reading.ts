@@ -8,7 +8,7 @@ const shownFromBytes = 256 * 2 ** 20
 
 /** Shows on stderr how far a large file has been read, outside of a session. */
 export async function whileReading<T>(file: string, read: (onProgress: OnProgress) => Promise<T>): Promise<T> {
-  if (sizeOf(file) < shownFromBytes) return read(() => {})
+  if (readFileSize(file) < shownFromBytes) return read(() => {})
   const renderer = await openRenderer(chooseRenderer({ json: false, isTTY: process.stderr.isTTY, env: process.env }))
   // The live view begins after the first output.
   await renderer.aside(() => Promise.resolve())
@@ -19,8 +19,8 @@ export async function whileReading<T>(file: string, read: (onProgress: OnProgres
   }
 }
 
-/** The code that reads the file explains an error. */
-function sizeOf(file: string): number {
+/** Returns 0 after an error, which the code that reads the file reports later. */
+function readFileSize(file: string): number {
   try {
     return statSync(file).size
   } catch {

@@ -8,7 +8,7 @@ import type { Cluster, Node } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { cleanLine } from '#ui/text.ts'
 
-/** The line before the data. */
+/** The line with which save.sh describes the snapshot: `snapshot SIZE`, then etcd's status as JSON or `failed …`. */
 export interface SnapshotHeader {
   sizeBytes: number
   /** The revision, if a tool on the host can read it. From etcd 3.6 on, only etcdutl can. */
@@ -24,17 +24,19 @@ export interface SnapshotRequest {
   sizeBytes: number
   /** Part of the directory's name on the host, to find it again. */
   token: string
-  /** The snapshot stays on the host, instead of being printed. */
+  /** The snapshot stays on the host for a download in pieces, instead of being written to stdout. */
   stays?: true
 }
 
+/** Returns the script that saves a snapshot on the member's host. */
 export function saveScript({ cluster, node, sizeBytes, token, stays }: SnapshotRequest): Script {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const neededKiB = Math.ceil(sizeBytes / 1024) + spareKiB
   const numbers = [neededKiB, Math.ceil(saveTimeoutMs(sizeBytes) / 1000), sizeBytes].map(String)
   return {
     text: save,
-    args: [...memberAccess(cluster, node), at.etcdutl, at.stateDir, token, ...numbers, stays ? expire : ''],
+    // A snapshot that stays gets a second script, which deletes it if nobody fetches it.
+    args: [...memberAccess(cluster, node), layout.etcdutl, layout.stateDir, token, ...numbers, stays ? expire : ''],
   }
 }
 
@@ -43,6 +45,9 @@ export function saveTimeoutMs(sizeBytes: number): number {
   return 60_000 + timeForSize(sizeBytes)
 }
 
+/**
+ * Returns the script that looks for a snapshot that has stayed on the host, and prints its directory, age and header.
+ */
 export function findKeptScript(cluster: Cluster, token: string): Script {
   return { text: findKept, args: [layoutOf(cluster).stateDir, token] }
 }
@@ -54,7 +59,7 @@ export function removeScript(cluster: Cluster, token: string): Script {
 /** Leaves some free space on the disk of the host. */
 const spareKiB = 64 * 1024
 
-/** The host names the directory of a kept snapshot, but may only choose between the two places of save.sh. */
+/** Validates the directory that a host reports for its snapshot: it must be one of the two that save.sh uses. */
 export function isKeptFolder(cluster: Cluster, token: string, folder: string): boolean {
   return [layoutOf(cluster).stateDir, '/var/tmp'].some((parent) => folder === `${parent}/snapshot.kept.${token}`)
 }

@@ -6,7 +6,7 @@ import { hostOf } from '#engine/observe.ts'
 import { task } from '#engine/task.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { markSavedTime } from '#etcd/snapshot/saved-time.ts'
-import { withFoundMembers } from '#found/observe-members.ts'
+import { withUnmanagedMembers } from '#found/observe-members.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { warnOfV2Keys } from '#observe/data/v2-keys.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
@@ -23,7 +23,7 @@ import { interruptedDownload } from './interrupted.ts'
 export type { SavedSnapshot } from './download.ts'
 
 export interface SnapshotOptions {
-  /** A member whose data may be damaged. */
+  /** A member not to take the snapshot from, because its data may be damaged. */
   without?: string | undefined
   /** Resumes an interrupted download into the same directory. That snapshot lacks the writes since. */
   resumes?: true
@@ -35,21 +35,22 @@ export interface SnapshotOptions {
 export async function takeSnapshot(
   context: ObserveContext,
   file: string,
-  { without, resumes, ...given }: SnapshotOptions = {},
+  { without, resumes, ...options }: SnapshotOptions = {},
 ): Promise<SavedSnapshot & { mayLackWrites?: true }> {
   refuseExisting(file)
   const { connections } = context
-  const { cluster, observed } = await withFoundMembers(context, given.observed ?? (await observeHosts(context)))
+  const { cluster, observed } = await withUnmanagedMembers(context, options.observed ?? (await observeHosts(context)))
   refuseWithoutLogin(cluster, observed)
   const nodes = cluster.nodes.filter((node) => node.name !== without)
   const sources = snapshotSources({ ...cluster, nodes }, observed)
   const [best] = sources
   const { mayLackWrites, clusterId } = best
-  const resumableIn = resumes && !mayLackWrites ? clusterId : undefined
+  // Set if the download can be resumed later, from the cluster with this ID. One that may lack writes cannot.
+  const resumableClusterId = resumes && !mayLackWrites ? clusterId : undefined
   const interrupted =
-    resumableIn === undefined
+    resumableClusterId === undefined
       ? undefined
-      : await interruptedDownload({ ...context, cluster: { ...cluster, nodes } }, resumableIn, file)
+      : await interruptedDownload({ ...context, cluster: { ...cluster, nodes } }, resumableClusterId, file)
   if (interrupted !== undefined)
     context.emit({
       type: 'warning',
@@ -57,33 +58,50 @@ export async function takeSnapshot(
       message: `the snapshot is that of an interrupted run, and has the data of ${durationText(1000 * interrupted.ageS)} ago`,
     })
   warnOfV2Keys(context, observed)
-  const save = async ({ node, sizeBytes, resumed }: Choice & Pick<Download, 'resumed'>): Promise<SavedSnapshot> => {
+  const save = async ({
+    node,
+    sizeBytes,
+    resumed,
+  }: SnapshotSource & Pick<Download, 'resumed'>): Promise<SavedSnapshot> => {
     if (mayLackWrites)
       context.emit({
         type: 'warning',
         message: `the cluster has no quorum: the snapshot has the data of ${node.name}, which may lack the last writes`,
       })
     const host = hostOf(connections, node.name)
-    const named = { id: 'snapshot', what: `save a snapshot through ${node.name}`, host: host.name }
+    const taskLabel = { id: 'snapshot', what: `save a snapshot through ${node.name}`, host: host.name }
     const begunMs = Date.now()
-    const saved = await task(context.emit, named, (onProgress) =>
-      download({ ...context, cluster, node, sizeBytes, host, file, onProgress, resumableIn, resumed }),
+    const saved = await task(context.emit, taskLabel, (onProgress) =>
+      download({
+        ...context,
+        cluster,
+        node,
+        sizeBytes,
+        host,
+        file,
+        onProgress,
+        resumableIn: resumableClusterId,
+        resumed,
+      }),
     )
+    // Note in the file's modification time when the cluster had this data, if that is certain.
     if (!mayLackWrites && resumed === undefined) markSavedTime(saved, begunMs)
     return saved
   }
+  // The host that has the snapshot of the interrupted download is tried first.
   const holder = nodes.find(({ name }) => name === interrupted?.node)
   const saved = await saveInTurn(
     context,
     holder === undefined ? sources : [{ ...best, node: holder, resumed: interrupted?.kept }, ...sources],
     save,
-    // A download that has only lost its connection can be resumed, and a full disk of the controller stays full.
+    // Try another member only if the source has failed. After a lost connection the download can be resumed, and
+    // another member does not help if the controller's disk is full.
     (error) => error instanceof SourceFailed,
   )
   return mayLackWrites ? { ...saved, mayLackWrites } : saved
 }
 
-interface Choice {
+interface SnapshotSource {
   node: Node
   sizeBytes: number
   clusterId: string
@@ -92,30 +110,37 @@ interface Choice {
 }
 
 /**
- * Returns the healthy voters: first the one with the most recent data, and the leader last. Without quorum, none is
- * healthy, but each that answers still gives a snapshot: it may be the only way to a new cluster with this data.
+ * Returns the voters that can give a snapshot, in the order in which to try them: followers with the most recent data
+ * first, the leader last. These are the healthy ones. Without quorum none is healthy, so all that answer count: their
+ * snapshot may be the only way to a new cluster with this data.
  */
-export function snapshotSources(cluster: Cluster, observed: ObservedState): [Choice, ...Choice[]] {
-  const voters = cluster.nodes
+export function snapshotSources(cluster: Cluster, observed: ObservedState): [SnapshotSource, ...SnapshotSource[]] {
+  const answering = cluster.nodes
     .flatMap((node) => {
-      const on = reached(observed, node.name)
-      const status = on?.etcd?.status
-      return on === undefined || status === undefined || status.isLearner ? [] : [{ node, on, status }]
+      const hostState = reached(observed, node.name)
+      const status = hostState?.etcd?.status
+      return hostState === undefined || status === undefined || status.isLearner ? [] : [{ node, hostState, status }]
     })
-    .toSorted((a, b) => Number(isLeader(a.on)) - Number(isLeader(b.on)) || applied(b.on) - applied(a.on))
-  const healthy = voters.filter(({ on }) => isHealthy(on))
-  const [best, ...others] = (healthy.length > 0 ? healthy : voters).map(({ node, on, status }): Choice => ({
-    node,
-    sizeBytes: status.dbSizeBytes,
-    clusterId: status.clusterId,
-    mayLackWrites: !isHealthy(on),
-  }))
+    .toSorted(
+      (a, b) =>
+        Number(isLeader(a.hostState)) - Number(isLeader(b.hostState)) ||
+        appliedIndex(b.hostState) - appliedIndex(a.hostState),
+    )
+  const healthy = answering.filter(({ hostState }) => isHealthy(hostState))
+  const [best, ...others] = (healthy.length > 0 ? healthy : answering).map(
+    ({ node, hostState, status }): SnapshotSource => ({
+      node,
+      sizeBytes: status.dbSizeBytes,
+      clusterId: status.clusterId,
+      mayLackWrites: !isHealthy(hostState),
+    }),
+  )
   if (best === undefined) throw noVoter(cluster, observed)
   return [best, ...others]
 }
 
-function applied(on: ReachedHost): number {
-  const status = on.etcd?.status
+function appliedIndex(hostState: ReachedHost): number {
+  const status = hostState.etcd?.status
   return Number(status?.raftAppliedIndex ?? status?.raftIndex ?? 0n)
 }
 

@@ -3,14 +3,14 @@ import { dirname } from 'node:path'
 
 import { removePath, writeFiles } from '#base/durable-files.ts'
 import { localOperationText, parseOperation, type LocalRecord, type OperationRecord } from '#engine/operation.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
 
 export function recordFile(path: string): LocalRecord {
   return {
     read: () => readOperation(path),
     write: (operation) => writeOperation(path, operation),
     remove: async () => removePath(path),
-    refuseUnwritable: (contents) => refuseUnwritable(dirname(path), contents),
+    refuseUnwritable: (contents) => refuseUnwritablePki(dirname(path), contents),
   }
 }
 
@@ -19,9 +19,9 @@ export async function readOperation(path: string): Promise<OperationRecord | und
     if (error.code === 'ENOENT') return undefined
     throw error
   })
-  return text === undefined ? undefined : parseOperation(text)
+  return text === undefined ? undefined : parseOperation(text, `the operation record ${path}`)
 }
 
 export async function writeOperation(path: string, operation: OperationRecord): Promise<void> {
-  writeFiles([{ path, content: localOperationText(operation), mode: 0o600 }])
+  writeFiles([{ path, content: localOperationText(operation) }], dirname(path))
 }

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path'
 
-import { hideFromGit, makeDirectory } from '#base/durable-files.ts'
+import { makePrivateFolder } from '#base/durable-files.ts'
 import type { LocalRecord } from '#engine/operation.ts'
 import type { Cluster, RevealSecret } from '#inventory/model.ts'
 import { createAdoptedPki, createPki, createPkiFrom, openPki, type AdoptedPki, type ImportedCa } from '#pki/open.ts'
@@ -10,20 +10,21 @@ import type { Rebuild } from '#pki/takeback/rebuild.ts'
 import { recordFile } from './record-file.ts'
 
 /**
- * All that the controller stores about one cluster. Nothing is cached: each call reads the disk again, because another
- * run may have written before this one took the locks, and another part of this run may have written since.
+ * All that the controller, the machine that runs etcd-deploy, stores about one cluster. Nothing is cached: each call
+ * reads the disk again, because another run may have written before this one took the locks, and another part of this
+ * run may have written since.
  */
 export interface StoredState {
   /** Reads `pki/`, or returns undefined if the cluster has none yet. This store cannot decrypt the key of the CA. */
   openPki(): Promise<PkiStore | undefined>
-  /** The same, but the store reads the passphrase when it first needs the key of the CA. */
+  /** Like `openPki`, but the store reads the passphrase when it first needs the key of the CA. */
   openPkiToSign(): Promise<PkiStore | undefined>
   /** Creates `pki/` with a new CA. */
   createPki(tls: Cluster['tls'], notBefore: Date): Promise<PkiStore>
   /** Creates `pki/` with the CA of another tool. */
   importPki(ca: ImportedCa, times: CrlTimes): Promise<PkiStore>
   /** Creates `pki/` with the CA and the certificates of a running cluster. */
-  adoptPki(tls: Cluster['tls'], found: AdoptedPki): Promise<PkiStore>
+  adoptPki(tls: Cluster['tls'], adoptedPki: AdoptedPki): Promise<PkiStore>
   /** Creates or updates `pki/` from what the hosts have. */
   rebuildPki(request: Rebuild): Promise<void>
   /** Checks the passphrase before an operation record is written, as the record would block all other commands. */
@@ -31,9 +32,9 @@ export interface StoredState {
   /** The operation record, beside the inventory, so that every controller with the inventory finds it. */
   record: LocalRecord
   recordPath: string
-  /** The same with another `pki/` directory, such as one that is still being put together. */
+  /** Returns this state with another `pki/` directory, such as one that is still being built. */
   withPkiIn(dir: string): StoredState
-  /** Creates the directory beside the inventory for snapshots that no user has named. */
+  /** Creates and returns the directory for automatic snapshots, beside the inventory. */
   snapshotFolder(): string
 }
 
@@ -50,22 +51,23 @@ export function openState(
     openPkiToSign: () => openPki(pki.dir, name, passphrase, pki.signer),
     createPki: (tls, notBefore) => createPki(pki.dir, name, tls, notBefore, passphrase, pki.signer),
     importPki: (ca, times) => createPkiFrom(pki.dir, name, ca, times, passphrase),
-    adoptPki: (tls, found) => createAdoptedPki(pki.dir, name, tls, found, passphrase, pki.signer),
+    adoptPki: (tls, adoptedPki) => createAdoptedPki(pki.dir, name, tls, adoptedPki, passphrase, pki.signer),
     rebuildPki: async (request) =>
       (await import('#pki/takeback/rebuild.ts')).rebuildPki(pki.dir, name, request, passphrase, pki.signer),
     async provePassphrase(store) {
+      // Without `pki/` there is no key to try it on, so only get the passphrase for the CA that will be created.
       if (store === undefined) await passphrase?.('make')
       else await store.proveKey()
     },
     record: recordFile(recordPath),
     recordPath,
     withPkiIn: (dir) => openState({ name, file, pki: { ...pki, dir } }, reveal),
-    snapshotFolder: () => makeSnapshotFolder(join(folder, 'snapshots')),
+    snapshotFolder: () => makeSnapshotFolder(folder),
   }
 }
 
-function makeSnapshotFolder(folder: string): string {
-  makeDirectory(folder, 0o700)
-  hideFromGit(folder)
+function makeSnapshotFolder(parent: string): string {
+  const folder = join(parent, 'snapshots')
+  for (const each of [parent, folder]) makePrivateFolder(each)
   return folder
 }

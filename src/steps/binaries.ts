@@ -14,68 +14,84 @@ import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '#o
 import { hostChange } from './host-change.ts'
 
 /**
- * Installs etcd and its tools once the host has verified them. To save time, a new member gets etcdutl only later,
- * while the member is starting.
+ * The step that uploads (pushes) etcd, etcdctl and etcdutl to the hosts, which verify and install them. To save time, a
+ * member of a new cluster gets etcdutl only later, from `pushAsItStarts`.
  */
 export const binaries: EtcdStep = {
   name: 'binaries',
   inputs: { binaries: true },
   next: (desired, observed) =>
-    reachedHosts(observed).flatMap(([host, on]) => {
+    reachedHosts(observed).flatMap(([host, hostState]) => {
       const desiredFiles = desired.members.get(host)?.binaries ?? []
       const { etcdutl } = layoutOf(desired.cluster)
-      return pushOf(
+      return pushChanges(
         desired,
         host,
-        on,
-        startsAsNew(desired, on) ? desiredFiles.filter(({ path }) => path !== etcdutl) : desiredFiles,
+        hostState,
+        awaitsFirstStart(desired, hostState) ? desiredFiles.filter(({ path }) => path !== etcdutl) : desiredFiles,
       )
     }),
 }
 
 /**
- * In a bootstrap, etcd waits about a second for its first election, and its host is idle. So `start` pushes etcdutl
- * during this time. etcdctl must be installed before: a rerun of an interrupted bootstrap needs it to read the member
- * list.
+ * Whether the member is yet to start for the first time in a new cluster. etcd then waits about a second for its first
+ * election, which leaves time to push etcdutl. etcdctl cannot wait: a rerun of an interrupted bootstrap needs it to
+ * read the member list.
  */
-function startsAsNew({ formation, restores }: DesiredState, on: ReachedHost): boolean {
+function awaitsFirstStart({ formation, restores }: DesiredState, hostState: ReachedHost): boolean {
   // Restoring a snapshot needs etcdutl before the start.
   if (restores !== undefined) return false
-  return formation.kind === 'bootstrap' && on.formed === undefined && on.process === undefined
+  // `formed` is the host's marker of an earlier bootstrap.
+  return formation.kind === 'bootstrap' && hostState.formed === undefined && hostState.process === undefined
 }
 
-/** Runs `before`, lets systemd start the member, and pushes etcdutl while the member waits for its first election. */
-export function pushAsItStarts(desired: DesiredState, host: NodeName, on: ReachedHost, before: string): EtcdChange[] {
-  if (!startsAsNew(desired, on)) return []
-  return pushOf(desired, host, on, desired.members.get(host)?.binaries ?? []).map(({ what, script, ...change }) => ({
-    ...change,
-    what: `${what} as the member starts`,
-    script: {
-      ...script,
-      text: before + beginStart + script.text,
-      args: [`${desired.cluster.service.name}.service`, ...(script.args ?? [])],
-    },
-  }))
+/**
+ * Returns the change that runs the shell code `scriptPrefix`, lets systemd start the member, and pushes etcdutl
+ * meanwhile. Returns none if this is not the first start in a new cluster, or if nothing is missing.
+ */
+export function pushAsItStarts(
+  desired: DesiredState,
+  host: NodeName,
+  hostState: ReachedHost,
+  scriptPrefix: string,
+): EtcdChange[] {
+  if (!awaitsFirstStart(desired, hostState)) return []
+  return pushChanges(desired, host, hostState, desired.members.get(host)?.binaries ?? []).map(
+    ({ what, script, ...change }) => ({
+      ...change,
+      what: `${what} as the member starts`,
+      script: {
+        ...script,
+        text: scriptPrefix + beginStart + script.text,
+        args: [`${desired.cluster.service.name}.service`, ...(script.args ?? [])],
+      },
+    }),
+  )
 }
 
 const beginStart = shellFile(import.meta.url, './begin-start.sh')
 
-function pushOf(
+/**
+ * Uploads the binaries that are missing or differ. The host also keeps a file with their checksums, sizes and times
+ * (`binarySums`), so that later runs need not hash them again.
+ */
+function pushChanges(
   { cluster }: DesiredState,
   host: NodeName,
-  on: ReachedHost,
+  hostState: ReachedHost,
   desiredFiles: readonly DesiredFile[],
 ): EtcdChange[] {
-  const missing = missingOf(cluster, on, desiredFiles)
-  const isRecorded = desiredFiles.every(({ path }) => currentRecord(cluster, on, path) !== undefined)
-  if (missing.length === 0 && isRecorded) return []
+  const missing = binariesToPush(cluster, hostState, desiredFiles)
+  const areChecksumsRecorded = desiredFiles.every(({ path }) => currentRecord(cluster, hostState, path) !== undefined)
+  if (missing.length === 0 && areChecksumsRecorded) return []
   const { etcd, binarySums, wasReady } = layoutOf(cluster)
-  // An equal binary is not replaced, as its member would have to restart.
+  // If the binaries are right, only record their checksums. Replacing the file of etcd would force a restart of the
+  // member.
   const what =
     missing.length === 0
       ? 'record the checksums of the binaries'
-      : `push ${missing.map(nameOf).join(', ')} ${cluster.version}`
-  const reasons = missing.map(({ path }) => `${path} ${on.files.has(path) ? 'differs' : 'missing'}`)
+      : `push ${missing.map(binaryName).join(', ')} ${cluster.version}`
+  const reasons = missing.map(({ path }) => `${path} ${hostState.files.has(path) ? 'differs' : 'missing'}`)
   const replacesEtcd = missing.some(({ path }) => path === etcd)
   return [
     hostChange(host, {
@@ -83,7 +99,12 @@ function pushOf(
       why: reasons.join(', ') || `${binarySums} is outdated`,
       script: {
         text: installBinaries,
-        args: [binarySums, on.files.has(wasReady) ? '' : cluster.service.user, ...sumsArguments(cluster, desiredFiles)],
+        args: [
+          binarySums,
+          // If the member has never run, the script tests whether fapolicyd lets this user run etcd. '' skips the test.
+          hostState.files.has(wasReady) ? '' : cluster.service.user,
+          ...sumsArguments(cluster, desiredFiles),
+        ],
         files: missing,
       },
       timeoutMs: 600_000,
@@ -91,9 +112,9 @@ function pushOf(
         /^#@ fapolicyd$/m.test(failure.stdout)
           ? deniedByFapolicyd(cluster, host, failure.stderr)
           : scriptFailure(host, what, failure),
-      after: (now) => ({
-        files: withFiles(now, pushed(cluster, desiredFiles)),
-        ...(replacesEtcd && now.process && { process: withReplacedBinary(now.process) }),
+      after: (current) => ({
+        files: withFiles(current, predictedBinaryFiles(cluster, desiredFiles)),
+        ...(replacesEtcd && current.process && { process: withReplacedBinary(current.process) }),
       }),
     }),
   ]
@@ -110,7 +131,9 @@ function deniedByFapolicyd(cluster: Cluster, host: NodeName, stderr: string): Er
   }
 }
 
-/** The arguments of write-sums.sh from `header` on. */
+/**
+ * The arguments with which write-sums.sh writes the file of checksums: header, version, then each checksum and path.
+ */
 export function sumsArguments(cluster: Cluster, desiredFiles: readonly DesiredFile[]): string[] {
   return [
     managedHeader(cluster),
@@ -119,23 +142,30 @@ export function sumsArguments(cluster: Cluster, desiredFiles: readonly DesiredFi
   ]
 }
 
-export function missingOf(cluster: Cluster, on: ReachedHost, desiredFiles: readonly DesiredFile[]): DesiredFile[] {
-  return desiredFiles.filter((desired) => binarySum(cluster, on, desired.path) !== desired.content.sha256)
+export function binariesToPush(
+  cluster: Cluster,
+  hostState: ReachedHost,
+  desiredFiles: readonly DesiredFile[],
+): DesiredFile[] {
+  return desiredFiles.filter((desired) => binarySum(cluster, hostState, desired.path) !== desired.content.sha256)
 }
 
 /** Whether the host has all programs of the inventory's release, unchanged since etcd-deploy has verified them. */
-export function hasVerifiedBinaries(cluster: Cluster, on: ReachedHost): boolean {
+export function hasVerifiedBinaries(cluster: Cluster, hostState: ReachedHost): boolean {
   const { etcd, etcdctl, etcdutl } = layoutOf(cluster)
   const paths = [etcd, etcdctl, ...(atLeast(cluster.version, '3.6') ? [etcdutl] : [])]
-  return pushedVersion(cluster, on) === cluster.version && paths.every((path) => isAsPushed(cluster, on, path))
+  return (
+    pushedVersion(cluster, hostState) === cluster.version && paths.every((path) => isAsPushed(cluster, hostState, path))
+  )
 }
 
-export function nameOf({ path }: Pick<DesiredFile, 'path'>): string {
+export function binaryName({ path }: Pick<DesiredFile, 'path'>): string {
   return path.slice(path.lastIndexOf('/') + 1)
 }
 
 /** Predicts the observed state of the binaries after the push. */
-export function pushed(cluster: Cluster, desiredFiles: readonly DesiredFile[]): [string, ObservedFile][] {
+export function predictedBinaryFiles(cluster: Cluster, desiredFiles: readonly DesiredFile[]): [string, ObservedFile][] {
+  // Each line has the checksum, the size, the modification time and the path. Predicted files have the time 0.
   const lines = desiredFiles.map(
     (desired) => `${desired.content.sha256} ${onceInstalled(desired).size} 0 ${desired.path}\n`,
   )

@@ -13,33 +13,41 @@ import { hostChange, without } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 
 /**
- * If starting this member would raise NOSPACE, returns the changes that shrink its database instead, or an empty list
- * until the others have quorum. Returns undefined if the member may start, or if the quorum needs it.
+ * A stopped member repeats all writes that it has missed when it starts. That can take its database over the quota, and
+ * the alarm NOSPACE then stops the writes of the whole cluster. In that case, this returns the changes that shrink the
+ * database instead of a start, or an empty list until the others have quorum. It returns undefined if the member may
+ * start, or if the quorum needs it.
  */
 export function insteadOfStart(
-  { cluster, on }: DesiredState,
+  { cluster, on: selectedNodes }: DesiredState,
   node: Node,
   observed: ObservedState,
 ): EtcdChange[] | undefined {
   if (!wouldRaiseAlarm(cluster, node.name, observed)) return undefined
   if (hasQuorum(cluster, observed))
     return [catchUp(cluster, node, observed, 'with its present file it would raise the alarm NOSPACE')]
+  // There is no quorum yet. If the other members that this run starts can form one, wait for that.
   const willRun = (name: NodeName): boolean =>
-    reached(observed, name) !== undefined && on?.has(name) !== false && !wouldRaiseAlarm(cluster, name, observed)
+    reached(observed, name) !== undefined &&
+    selectedNodes?.has(name) !== false &&
+    !wouldRaiseAlarm(cluster, name, observed)
   const all = voters(cluster, observed)
   return all.filter(({ name }) => willRun(name)).length >= quorumOf(all.length) ? [] : undefined
 }
 
 export const catchUpName = 'let the stopped member catch up, and defragment it'
 
+/**
+ * Returns the change that lets a stopped member apply the writes that it has missed, and then defragments its database.
+ */
 export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, why: string): EtcdChange {
   const { name: host, timeouts } = node
-  const own = clusterOn(cluster, node)
-  const { paths, service } = own
+  const hostCluster = clusterOn(cluster, node)
+  const { paths, service } = hostCluster
   const { etcdutl, etcdctl } = layoutOf(cluster)
   // During an upgrade, the host may have another release than the inventory.
   const tool = reached(observed, host)?.files.has(etcdutl) === true ? etcdutl : etcdctl
-  // A second copy of the data, and two more files of the log.
+  // Free space for a second copy of the data, and for two more WAL files.
   const neededKiB = Math.ceil((neededBytes(observed) ?? 0) / 1024) + 128 * 1024
   return hostChange(host, {
     what: catchUpName,
@@ -48,7 +56,7 @@ export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, w
       text: script,
       args: [tool, paths.data, service.user, service.group, String(neededKiB), ...memberArguments(cluster, node)],
     },
-    timeoutMs: 2 * 3_600_000 + 2 * timeouts.startMs + 3 * timeForSize(neededBytes(observed) ?? 0),
+    timeoutMs: 2 * hourMs + 2 * timeouts.startMs + 3 * timeForSize(neededBytes(observed) ?? 0),
     stateOf: memberState,
     explain: ({ stderr }) => ({
       host,
@@ -60,8 +68,9 @@ export function catchUp(cluster: Cluster, node: Node, observed: ObservedState, w
         `or give it a copy of the data of the others: ${suggest`member replace ${host}`}`,
       ],
     }),
-    after: (now) => ({ storedBytes: 0, files: without(now, [databaseFile(own)]) }),
+    after: (current) => ({ storedBytes: 0, files: without(current, [databaseFile(hostCluster)]) }),
   })
 }
 
+const hourMs = 3_600_000
 const script = shellFile(import.meta.url, './scripts/catch-up-and-defrag.sh')

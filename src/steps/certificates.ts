@@ -8,9 +8,10 @@ import type { DesiredState, EtcdChange, EtcdStep } from '#desired/state.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { Node, NodeName } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isUntouched } from '#observe/foreign/as-found.ts'
+import { isUnconverted } from '#observe/foreign/as-found.ts'
 import { isLeader, isHealthy } from '#observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { recordNewRevocations } from './revocation-record.ts'
 
 /**
  * Installs certificates, keys, CA bundles and revocation lists. etcd reads all of them except the CA bundles at every
@@ -20,75 +21,88 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/sta
 export const certificates: EtcdStep = {
   name: 'certificates',
   next: (desired, observed) => {
-    // After an expiry, a member that still serves trusts the new CA only from its restart on, so it would fail the
-    // test.
-    const isProvable = desired.restartTogether !== true || desired.ca !== 'issue from the new'
-    const due = reachedHosts(observed).flatMap(([host, on]): Due[] => {
-      if (desired.on?.has(host) === false || isUntouched(desired.cluster, on)) return []
+    // Skip the test if an expired CA is being replaced: all members then restart together, with certificates from the
+    // new CA. A running member trusts that CA only after its restart, so the test would fail.
+    const isTestable = desired.restartTogether !== true || desired.ca !== 'issue from the new'
+    const pending = reachedHosts(observed).flatMap(([host, hostState]): PendingInstall[] => {
+      // Skip hosts outside `--on`, and members that still run as another tool has set them up.
+      if (desired.on?.has(host) === false || isUnconverted(desired.cluster, hostState)) return []
       const groups: CertificateGroup[] = desired.members.get(host)?.certificates ?? []
-      const wrong = groups.filter(({ files }) => differing(on, files).length > 0)
-      return wrong.length === 0 ? [] : [{ host, on, wrong, serves: isProvable && servesWithCertificates(desired, on) }]
+      const wrong = groups.filter(({ files }) => differing(hostState, files).length > 0)
+      return wrong.length === 0
+        ? []
+        : [{ host, hostState, wrong, serves: isTestable && servesWithCertificates(desired, hostState) }]
     })
-    const unproven = due.filter(
-      ({ serves, wrong }) => serves && wrong.some((group) => isUnproven(group, desired, observed)),
+    const untested = pending.filter(
+      ({ serves, wrong }) => serves && wrong.some((group) => isUntested(group, desired, observed)),
     )
-    // Prefer a follower, so that a bad certificate does not cost the leader.
-    const first = unproven.find(({ on }) => !isLeader(on)) ?? unproven[0]
-    return (first === undefined ? due : [first]).map((each) => changeOf(each, desired, observed, first !== undefined))
+    // Test on a follower if possible, so that a bad certificate does not take down the leader.
+    const canary = untested.find(({ hostState }) => !isLeader(hostState)) ?? untested[0]
+    return (canary === undefined ? pending : [canary]).flatMap((each) => [
+      ...recordNewRevocations(desired, observed, each.host),
+      installChange(each, desired, observed, canary !== undefined),
+    ])
   },
 }
 
-interface Due {
+interface PendingInstall {
   host: string
-  on: ReachedHost
+  hostState: ReachedHost
+  /** The groups of files that are missing or differ on the host. */
   wrong: CertificateGroup[]
-  /** The member is running and uses new certificates as soon as they are installed. */
+  /** The member uses new certificates as soon as they are installed, so they can be tested on it. */
   serves: boolean
 }
 
-/** Returns true if no running member uses a certificate that was issued together with this one. */
-function isUnproven({ issue }: CertificateGroup, desired: DesiredState, observed: ObservedState): boolean {
+/**
+ * Whether no running member uses a certificate of the same batch as this group yet. `issue` identifies the batch: it is
+ * the revision of `pki/` in which they were issued. A group of only CAs and revocation lists has none, and is not
+ * tested.
+ */
+function isUntested({ issue }: CertificateGroup, desired: DesiredState, observed: ObservedState): boolean {
   if (issue === undefined) return false
-  return !reachedHosts(observed).some(([host, on]) => {
+  return !reachedHosts(observed).some(([host, hostState]) => {
     const groups: CertificateGroup[] = desired.members.get(host)?.certificates ?? []
-    const held = groups.filter((group) => group.issue === issue)
-    const differs = held.some(({ files }) => differing(on, files).length > 0)
-    return held.length > 0 && !differs && servesWithCertificates(desired, on)
+    const sameIssue = groups.filter((group) => group.issue === issue)
+    const differs = sameIssue.some(({ files }) => differing(hostState, files).length > 0)
+    return sameIssue.length > 0 && !differs && servesWithCertificates(desired, hostState)
   })
 }
 
-function changeOf(
-  { host, wrong, serves }: Due,
+function installChange(
+  { host, wrong, serves }: PendingInstall,
   desired: DesiredState,
   observed: ObservedState,
-  first: boolean,
+  isFirst: boolean,
 ): EtcdChange {
   const what = `install ${wrong.map((group) => group.what).join(', ')}`
   const files = wrong.flatMap((group) => group.files)
   const change = putFiles(observed, host, what, files)
-  return serves && wrong.some(({ issue }) => issue !== undefined) ? withProof(change, desired, observed, first) : change
+  return serves && wrong.some(({ issue }) => issue !== undefined)
+    ? withConnectionTest(change, desired, observed, isFirst)
+    : change
 }
 
 /** Returns true if a running member uses etcd-deploy's certificate files, so that new ones take effect at once. */
-function servesWithCertificates({ cluster }: Pick<DesiredState, 'cluster'>, on: ReachedHost): boolean {
+function servesWithCertificates({ cluster }: Pick<DesiredState, 'cluster'>, hostState: ReachedHost): boolean {
   const { serverCert, peerCert } = layoutOf(cluster)
-  const { ETCD_CERT_FILE: server, ETCD_PEER_CERT_FILE: peer } = on.process?.environment ?? {}
+  const { ETCD_CERT_FILE: server, ETCD_PEER_CERT_FILE: peer } = hostState.process?.environment ?? {}
   // During an alarm no member counts as healthy, but reads and writes may still depend on it.
-  const serves = isHealthy(on) || on.etcd?.status?.leader !== undefined
+  const serves = isHealthy(hostState) || hostState.etcd?.status?.leader !== undefined
   return serves && server === serverCert && peer === peerCert
 }
 
 /**
  * Extends the change that installs new certificates on a running member, so that the host tests them immediately.
  * etcdctl verifies certificates like etcd. It connects to the member itself and, with the new peer certificate, to
- * another member. If one of them rejects the certificates, the host restores the previous ones. `first` means that no
+ * another member. If one of them rejects the certificates, the host restores the previous ones. `isFirst` means that no
  * other member has new certificates yet.
  */
-export function withProof(
+export function withConnectionTest(
   change: EtcdChange,
   desired: DesiredState,
   observed: ObservedState,
-  first: boolean,
+  isFirst: boolean,
 ): EtcdChange {
   const { cluster, members } = desired
   const node = members.get(change.host)?.node
@@ -96,7 +110,8 @@ export function withProof(
   const { peerCert, peerKey } = layoutOf(cluster)
   const files = change.script.files ?? []
   const paths = files.map(({ path }) => path)
-  const other =
+  // Without a URL, the script tests only the member itself.
+  const otherMemberUrl =
     cluster.tls.mode === 'mutual' && trustsPeersAsClients(desired, change.host)
       ? urlOfAnother(desired, observed, node)
       : ''
@@ -105,14 +120,17 @@ export function withProof(
     testsItself: true,
     script: {
       text: installAndProve,
-      args: [...memberAccess(cluster, node), other, peerCert, peerKey, ...paths],
+      args: [...memberAccess(cluster, node), otherMemberUrl, peerCert, peerKey, ...paths],
       files,
     },
-    explain: (failure) => explain(change, desired, first, failure),
+    explain: (failure) => explainFailedTest(change, desired, isFirst, failure),
   }
 }
 
-/** The test uses the client port of the other member, which rejects the certificates of a separate CA for peers. */
+/**
+ * Whether one CA bundle serves for clients and peers. The test presents the peer certificate at another member's client
+ * port, which would reject it if peers have a separate CA.
+ */
 function trustsPeersAsClients({ cluster, members }: DesiredState, host: NodeName): boolean {
   const { clientCa, peerCa } = layoutOf(cluster)
   const files = members.get(host)?.certificates.flatMap((group) => group.files) ?? []
@@ -123,29 +141,29 @@ function trustsPeersAsClients({ cluster, members }: DesiredState, host: NodeName
 /** Returns the current client URL of any other running member. The inventory may already have a new address for it. */
 function urlOfAnother(desired: DesiredState, observed: ObservedState, { name }: Node): string {
   const urls = reachedHosts(observed)
-    .filter(([host, on]) => host !== name && servesWithCertificates(desired, on))
-    .flatMap(([, on]) => (on.process?.environment['ETCD_ADVERTISE_CLIENT_URLS'] ?? '').split(','))
+    .filter(([host, hostState]) => host !== name && servesWithCertificates(desired, hostState))
+    .flatMap(([, hostState]) => (hostState.process?.environment['ETCD_ADVERTISE_CLIENT_URLS'] ?? '').split(','))
   return urls.find((url) => url.startsWith('https:')) ?? ''
 }
 
-function explain(
+function explainFailedTest(
   { host, what }: { host: NodeName; what: string },
-  { ca }: DesiredState,
-  first: boolean,
+  { ca: caRotationStage }: DesiredState,
+  isFirst: boolean,
   { code, stdout, stderr }: { code: number; stdout: string; stderr: string },
 ): ErrorFacts {
-  const by = /^#@ rejected-by (.*)$/m.exec(stdout)?.[1]
-  if (by === undefined) return scriptFailure(host, what, { code, stderr })
+  const rejectedBy = /^#@ rejected-by (.*)$/m.exec(stdout)?.[1]
+  if (rejectedBy === undefined) return scriptFailure(host, what, { code, stderr })
   const reason = /x509: [^"\\]*|tls: [^"\\]*/.exec(stderr)?.[0] ?? stderr.trim().split('\n').at(-1) ?? ''
-  const others = first ? '; no other member was changed' : ''
+  const others = isFirst ? '; no other member was changed' : ''
   return {
     code: 'certificate-rejected',
-    message: `${by} rejects the new certificates of this member, so the previous ones were restored${others}`,
+    message: `${rejectedBy} rejects the new certificates of this member, so the previous ones were restored${others}`,
     host,
     tried: `${what}, then connect with them`,
     answered: reason || 'no answer',
     next:
-      ca === undefined
+      caRotationStage === undefined
         ? `fix the cause, then issue new certificates: ${suggest`rotate-certs`}`
         : [
             // `--continue` is listed first, because it is also the right command during a rollback of the rotation.

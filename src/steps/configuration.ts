@@ -4,7 +4,7 @@ import { differing, putFiles, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type EtcdChange, type EtcdStep } from '#desired/state.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '#observe/state.ts'
 import { hostChange } from './host-change.ts'
 import { mayRestartTogether } from './start.ts'
@@ -18,25 +18,35 @@ export const configuration: EtcdStep = {
   name: 'configuration',
   inputs: { settings: 'all' },
   next: (desired, observed) => {
+    // True if the whole cluster is down, and only a restart of all members at once can help.
     const restartTogether = mayRestartTogether(desired, observed)
-    return reachedHosts(observed).flatMap(([host, on]) => {
+    return reachedHosts(observed).flatMap(([host, hostState]) => {
       const member = desired.members.get(host)
       if (member === undefined) return []
-      const isFirstMember = desired.restores?.isOnHost === true
-      // The first member of a restore never starts without data, so it gets its final settings at once.
-      const wrong = differing(on, isFirstMember ? [member.envOnceFormed, member.unit] : startFiles(member, on))
-      const mayWrite = restartTogether || on.process === undefined || runsAsDesired(on.process, member)
-      // If the host booted before its data is restored, the member would start empty beside members with the data of
-      // the snapshot. Data that stays on its host may need corrections until the controller starts the member.
-      const isIncomplete = isFirstMember
-        ? on.process === undefined
-        : !hasWholeMember(clusterOn(desired.cluster, host), on)
-      const mustStayDisabled = desired.restores !== undefined && isIncomplete
+      // A restore from a file on a host builds the new cluster from that one member, and adds the others later.
+      const isFirstMember = desired.restores?.isFileOnHost === true
+      // That first member never starts without data, so it gets its final settings at once: `envOnceFormed` has
+      // `initial-cluster-state=existing`.
+      const wrong = differing(
+        hostState,
+        isFirstMember ? [member.envOnceFormed, member.unit] : startFiles(member, hostState),
+      )
+      const mayWrite = restartTogether || hostState.process === undefined || runsAsDesired(hostState.process, member)
+      // Keep the unit disabled until the data is restored. After a reboot, the member would otherwise start empty,
+      // beside members with the data of the snapshot. The first member of a restore stays disabled until the controller
+      // starts it, as its data may still need corrections.
+      const awaitsRestore = isFirstMember
+        ? hostState.process === undefined
+        : !hasCompleteData(clusterOn(desired.cluster, host), hostState)
+      const mustStayDisabled = desired.restores !== undefined && awaitsRestore
       if (wrong.length > 0 && mayWrite)
-        return [writeChange(observed, host, on, wrong, { service: desired.cluster.service.name, mustStayDisabled })]
+        return [
+          writeChange(observed, host, hostState, wrong, { service: desired.cluster.service.name, mustStayDisabled }),
+        ]
       if (mustStayDisabled) return []
-      if (!on.files.has(member.unit.path) || (on.unit.enabled && !on.unit.needsReload)) return []
-      return [enableChange(host, on, desired.cluster.service.name)]
+      // No file is written now, but an installed unit may still have to be enabled or reloaded.
+      if (!hostState.files.has(member.unit.path) || (hostState.unit.enabled && !hostState.unit.needsReload)) return []
+      return [enableChange(host, hostState, desired.cluster.service.name)]
     })
   },
 }
@@ -46,26 +56,29 @@ const loadUnit = shellFile(import.meta.url, './load-unit.sh')
 function writeChange(
   observed: ObservedState,
   host: NodeName,
-  on: ReachedHost,
+  hostState: ReachedHost,
   wrong: DesiredFile[],
   { service, mustStayDisabled }: { service: string; mustStayDisabled: boolean },
 ): EtcdChange {
   const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
   // systemd reads the environment file at each start, without a reload.
-  const isCurrent = on.unit.loaded && (on.unit.enabled || mustStayDisabled) && !on.unit.needsReload
-  if (isCurrent && wrong.every(({ path }) => path.endsWith('.env'))) return change
-  const isNew = !on.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !on.files.has(path))
-  const enable = isNew ? 'enable-new' : 'enable'
+  const isUnitCurrent =
+    hostState.unit.loaded && (hostState.unit.enabled || mustStayDisabled) && !hostState.unit.needsReload
+  if (isUnitCurrent && wrong.every(({ path }) => path.endsWith('.env'))) return change
+  const isNewUnit =
+    !hostState.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !hostState.files.has(path))
+  // systemd finds a new unit by itself, so `enable-new` can usually skip the slow reload.
+  const enable = isNewUnit ? 'enable-new' : 'enable'
   return {
     ...change,
     script: {
       ...change.script,
       text: 'install_files\n' + loadUnit,
-      args: [service, on.unit.enabled || mustStayDisabled ? 'reload' : enable],
+      args: [service, hostState.unit.enabled || mustStayDisabled ? 'reload' : enable],
     },
     predict: (before) =>
-      withHost(change.predict(before), host, (now) => ({
-        unit: { ...loadedAndEnabled(now.unit), enabled: now.unit.enabled || !mustStayDisabled },
+      withHost(change.predict(before), host, (current) => ({
+        unit: { ...loadedAndEnabled(current.unit), enabled: current.unit.enabled || !mustStayDisabled },
       })),
   }
 }
@@ -76,7 +89,7 @@ function enableChange(host: NodeName, { unit }: ReachedHost, service: string): E
     why: unit.enabled ? 'systemd still uses the previous unit file' : 'the member would not start at boot',
     script: { text: loadUnit, args: [service, unit.enabled ? 'reload' : 'enable'] },
     timeoutMs: 60_000,
-    after: (now) => ({ unit: loadedAndEnabled(now.unit) }),
+    after: (current) => ({ unit: loadedAndEnabled(current.unit) }),
   })
 }
 

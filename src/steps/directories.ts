@@ -1,6 +1,6 @@
 import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
-import { marksAsRoot } from '#deployed/service/unit.ts'
+import { canRunHooksAsRoot } from '#deployed/service/unit.ts'
 import { dataDirectories, type DesiredDirectory } from '#desired/data-directories.ts'
 import type { EtcdStep, EtcdChange } from '#desired/state.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
@@ -9,19 +9,27 @@ import { otherDataOwner } from '#observe/data/data-owner.ts'
 import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '#observe/state.ts'
 import { changeEach, hostChange } from './host-change.ts'
 
-/** Creates the directories and sets their permissions. Among existing files, only the data gets a new owner. */
+/**
+ * The step that creates a member's directories and sets their permissions. It leaves the files in them alone, except
+ * that etcd's data gets the right owner. `next` returns the changes that are still needed, and the `after` of a change
+ * predicts the state of the host once it has run.
+ */
 export const directories: EtcdStep = {
   name: 'directories',
   next: ({ cluster }, observed) => [
-    ...changeEach(observed, (on, host) => {
-      const wrong = directoriesOf(clusterOn(cluster, host), on).filter((desired) => differs(on, desired))
+    ...changeEach(observed, (hostState, host) => {
+      const wrong = desiredDirectories(clusterOn(cluster, host), hostState).filter((desired) =>
+        differs(hostState, desired),
+      )
       if (wrong.length === 0) return undefined
-      const made = wrong.map(({ path, mode, owner, group }): [string, ObservedFile] => {
-        const now = on.files.get(path)
-        const account = { owner: owner ?? now?.owner ?? '', group: group ?? now?.group ?? '' }
+      const predicted = wrong.map(({ path, mode, owner, group }): [string, ObservedFile] => {
+        const existing = hostState.files.get(path)
+        const account = { owner: owner ?? existing?.owner ?? '', group: group ?? existing?.group ?? '' }
         return [path, { type: 'directory', size: 0, modifiedS: 0, mode, ...account }]
       })
-      const reasons = wrong.map(({ path }) => `${path} ${on.files.has(path) ? 'has other permissions' : 'missing'}`)
+      const reasons = wrong.map(
+        ({ path }) => `${path} ${hostState.files.has(path) ? 'has other permissions' : 'missing'}`,
+      )
       return {
         what: 'create directories',
         why: reasons.join(', '),
@@ -30,35 +38,36 @@ export const directories: EtcdStep = {
           args: wrong.flatMap(({ path, mode, owner = '', group = '' }) => [path, mode.toString(8), owner, group]),
         },
         timeoutMs: 30_000,
-        after: (now) => ({ files: withFiles(now, made) }),
+        after: (before) => ({ files: withFiles(before, predicted) }),
       }
     }),
-    ...reachedHosts(observed).flatMap(([host, on]) => giveData(cluster, host, on)),
+    ...reachedHosts(observed).flatMap(([host, hostState]) => changeDataOwner(cluster, host, hostState)),
   ],
 }
 
-function directoriesOf(cluster: HostCluster, on: ReachedHost): DesiredDirectory[] {
+function desiredDirectories(cluster: HostCluster, hostState: ReachedHost): DesiredDirectory[] {
   const { paths, service } = cluster
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const root = { owner: 'root', group: 'root' }
-  const secured = cluster.tls.mode !== 'off'
+  const hasTls = cluster.tls.mode !== 'off'
   return [
     // Leave the permissions of an existing directory such as /usr/local/bin to the host.
-    ...(on.files.has(paths.bin) ? [] : [{ path: paths.bin, mode: 0o755, ...root }]),
+    ...(hostState.files.has(paths.bin) ? [] : [{ path: paths.bin, mode: 0o755, ...root }]),
     { path: paths.config, mode: 0o750, owner: 'root', group: service.group },
-    ...(secured || cluster.auth ? [{ path: at.tlsDir, mode: 0o750, owner: 'root', group: service.group }] : []),
-    ...(secured ? [{ path: at.adminDir, mode: 0o750, owner: 'root', group: service.adminGroup }] : []),
-    // The previous tool still uses the directories of a member that is not converted yet.
-    ...(on.found === undefined ? dataDirectories(cluster, on) : []),
-    { path: at.stateDir, mode: 0o750, owner: 'root', group: service.group },
-    marksAsRoot(on.systemd)
-      ? { path: at.readyDir, mode: 0o750, owner: 'root', group: service.group }
-      : { path: at.readyDir, mode: 0o700, owner: service.user, group: service.group },
+    ...(hasTls || cluster.auth ? [{ path: layout.tlsDir, mode: 0o750, owner: 'root', group: service.group }] : []),
+    ...(hasTls ? [{ path: layout.adminDir, mode: 0o750, owner: 'root', group: service.adminGroup }] : []),
+    // `found` is a member that another tool has set up. Until it is converted, that tool still uses its directories.
+    ...(hostState.found === undefined ? dataDirectories(cluster, hostState) : []),
+    { path: layout.stateDir, mode: 0o750, owner: 'root', group: service.group },
+    // The unit writes a file here once the member is ready: as root if systemd is new enough, otherwise as etcd's user.
+    canRunHooksAsRoot(hostState.systemd)
+      ? { path: layout.readyDir, mode: 0o750, owner: 'root', group: service.group }
+      : { path: layout.readyDir, mode: 0o700, owner: service.user, group: service.group },
   ]
 }
 
-function differs(on: ReachedHost, desired: DesiredDirectory): boolean {
-  const observed = on.files.get(desired.path)
+function differs(hostState: ReachedHost, desired: DesiredDirectory): boolean {
+  const observed = hostState.files.get(desired.path)
   if (observed === undefined) return true
   const { mode, owner = observed.owner, group = observed.group } = desired
   return observed.mode !== mode || observed.owner !== owner || observed.group !== group
@@ -66,28 +75,28 @@ function differs(on: ReachedHost, desired: DesiredDirectory): boolean {
 
 const makeDirectories = shellFile(import.meta.url, './make-directories.sh')
 
-/** Gives the data of a stopped member to the account that runs etcd. */
-export function giveData(cluster: Cluster, host: NodeName, on: ReachedHost): EtcdChange[] {
-  const own = clusterOn(cluster, host)
-  const { paths, service } = own
-  const owner = otherDataOwner(own, on)
+/** Gives the data to the account that the inventory names for etcd, unless etcd still runs as its present owner. */
+export function changeDataOwner(cluster: Cluster, host: NodeName, hostState: ReachedHost): EtcdChange[] {
+  const hostCluster = clusterOn(cluster, host)
+  const { paths, service } = hostCluster
+  const owner = otherDataOwner(hostCluster, hostState)
   if (owner === undefined || owner.isInUse) return []
   const account = `${service.user}:${service.group}`
-  const parts = [paths.data, ...(paths.wal === undefined ? [] : [paths.wal])].map((path) => `${path}/member`)
+  const memberDirs = [paths.data, ...(paths.wal === undefined ? [] : [paths.wal])].map((path) => `${path}/member`)
   return [
     hostChange(host, {
       what: `give the data in ${paths.data} to ${account}`,
       why: `it belongs to ${owner.user}:${owner.group}, and etcd runs as ${account}`,
       script: {
         text: changeOwner,
-        args: [account, ...parts],
+        args: [account, ...memberDirs],
       },
       timeoutMs: 300_000,
       after: ({ files }) => ({
         files: new Map(
           [...files].map(([path, file]) => [
             path,
-            parts.some((part) => `${path}/`.startsWith(`${part}/`))
+            memberDirs.some((dir) => `${path}/`.startsWith(`${dir}/`))
               ? { ...file, owner: service.user, group: service.group }
               : file,
           ]),

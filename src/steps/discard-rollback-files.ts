@@ -14,29 +14,29 @@ import { changeEach, without } from './host-change.ts'
 export const discardRollbackFiles: EtcdStep = {
   name: 'previous files',
   next: ({ cluster }, observed) =>
-    changeEach(observed, (on) => {
+    changeEach(observed, (hostState) => {
       const { env, previousDir } = layoutOf(cluster)
       const dirs = rollbackDirs({ previousDir })
-      if (!dirs.some((dir) => on.files.has(dir)) || !isHealthyWithCurrentFiles(on, env)) return undefined
+      if (!dirs.some((dir) => hostState.files.has(dir)) || !isHealthyWithCurrentFiles(hostState, env)) return undefined
       return {
         what: 'remove the rollback files of an interrupted restart',
         why: 'the member is healthy with its new files',
         script: { text: discard, args: [previousDir] },
         timeoutMs: 30_000,
-        after: (now) => ({ files: without(now, dirs) }),
+        after: (current) => ({ files: without(current, dirs) }),
       }
     }),
 }
 
 const discard = shellFile(import.meta.url, './discard-rollback-files.sh')
 
-function isHealthyWithCurrentFiles(on: ReachedHost, env: string): boolean {
-  const written = on.files.get(env)?.text
+function isHealthyWithCurrentFiles(hostState: ReachedHost, env: string): boolean {
+  const written = hostState.files.get(env)?.text
   return (
-    isHealthy(on) &&
-    on.process !== undefined &&
-    !runsReplacedBinary(on.process) &&
+    isHealthy(hostState) &&
+    hostState.process !== undefined &&
+    !runsReplacedBinary(hostState.process) &&
     written !== undefined &&
-    differencesBetween(on.process.environment, envValues(written)).length === 0
+    differencesBetween(hostState.process.environment, envValues(written)).length === 0
   )
 }

@@ -5,7 +5,7 @@ import { reachedHosts, withHost, type ObservedState, type ReachedHost } from '#o
 /** A change whose effects are all on its own host. */
 export interface HostChange extends Omit<EtcdChange, 'host' | 'predict'> {
   /** Predicts what differs on the host after the change. */
-  after(now: ReachedHost): Partial<ReachedHost>
+  after(current: ReachedHost): Partial<ReachedHost>
 }
 
 export function hostChange(host: NodeName, { after, ...change }: HostChange): EtcdChange {
@@ -15,10 +15,10 @@ export function hostChange(host: NodeName, { after, ...change }: HostChange): Et
 /** Plans at most one change for each reached host. */
 export function changeEach(
   observed: ObservedState,
-  changeOf: (on: ReachedHost, host: NodeName) => HostChange | undefined,
+  changeOf: (hostState: ReachedHost, host: NodeName) => HostChange | undefined,
 ): EtcdChange[] {
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    const change = changeOf(on, host)
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    const change = changeOf(hostState, host)
     return change === undefined ? [] : [hostChange(host, change)]
   })
 }
@@ -28,7 +28,7 @@ export function stopped({ unit }: ReachedHost): Pick<ReachedHost, 'process' | 'e
   return { process: undefined, etcd: undefined, unit: { ...unit, active: 'inactive', sub: 'dead' } }
 }
 
-/** Predicts the files of a host without these. */
+/** Predicts the files of a host after `paths` are removed. */
 export function without({ files }: ReachedHost, paths: readonly string[]): ReachedHost['files'] {
   return new Map([...files].filter(([path]) => !paths.includes(path)))
 }

@@ -3,14 +3,14 @@ import type { ReachedHost } from '#observe/state.ts'
 import { memberFolders, without } from './host-change.ts'
 
 /** Predicts a host after rename-data.sh, so that a command can check that state before it creates it. */
-export function withRenamedData(cluster: HostCluster, on: ReachedHost): Partial<ReachedHost> {
+export function withRenamedData(cluster: HostCluster, hostState: ReachedHost): Partial<ReachedHost> {
   return {
     logIds: undefined,
     etcd: undefined,
     apart: undefined,
-    files: without(on, memberFolders(cluster)),
-    dataEntries: renamed(on.dataEntries),
-    walEntries: renamed(on.walEntries),
+    files: without(hostState, memberFolders(cluster)),
+    dataEntries: renamed(hostState.dataEntries),
+    walEntries: renamed(hostState.walEntries),
   }
 }
 

@@ -1,25 +1,33 @@
 import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
-import { diffOf, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
+import { filesDiff, differing, withInstalled, type DesiredFile } from '#desired/file.ts'
 import { startFiles, type DesiredMember, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
-import { isHealthy, isLeader, memberArguments, successorsOf, turnOf } from '#observe/members.ts'
+import { isHealthy, isLeader, memberArguments, successorsOf, stopOrderOf } from '#observe/members.ts'
 import { undialable } from '#observe/network/failed-links.ts'
-import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import { certificateAddressPattern, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import { healthyAfterStart } from './start.ts'
 
-/** A restart of members whose process differs from the desired state, with new files. */
-export const whereItDiffers: Pick<Restart, 'replaces' | 'reasonFor'> = {
+/**
+ * The usual rule for restarts: a member restarts if its process differs from the desired state, and gets its new
+ * environment file and unit at that restart.
+ */
+export const restartIfOutdated: Pick<RestartRule, 'replaces' | 'reasonFor'> = {
   replaces: startFiles,
-  reasonFor: (member, on) =>
-    on.process === undefined || runsAsDesired(on.process, member) ? undefined : describeDifferences(on.process, member),
+  reasonFor: (member, hostState) =>
+    hostState.process === undefined || runsAsDesired(hostState.process, member)
+      ? undefined
+      : describeDifferences(hostState.process, member),
 }
 
-/** Restarts such members one at a time: unhealthy members first, the leader last. */
+/**
+ * Restarts the members whose process differs from the desired state, one at a time: unhealthy members first, the leader
+ * last.
+ */
 export const rollingRestart: EtcdStep = {
-  ...restartStep({ name: 'rolling restart', ...whereItDiffers }),
+  ...restartStep({ name: 'rolling restart', ...restartIfOutdated }),
   inputs: { settings: 'restarted' },
 }
 
@@ -28,45 +36,62 @@ export function restartAll(sinceMs: number): EtcdStep {
   return restartStep({
     name: 'restart',
     replaces: () => [],
-    reasonFor: (_, on) => {
-      if (on.process === undefined) return undefined
-      return on.clock.latestMs - on.process.upS * 1000 < sinceMs ? 'requested by this command' : undefined
+    reasonFor: (_, hostState) => {
+      if (hostState.process === undefined) return undefined
+      // Compute the start of the process from its uptime, which the host reported no later than `latestMs` on the
+      // controller's clock.
+      return hostState.clock.latestMs - hostState.process.upS * 1000 < sinceMs ? 'requested by this command' : undefined
     },
   })
 }
 
-export interface Restart {
+/** Decides which members a rolling restart includes, and which files they get. */
+export interface RestartRule {
   name: string
-  replaces(member: DesiredMember, on: ReachedHost): DesiredFile[]
-  reasonFor(member: DesiredMember, on: ReachedHost, desired: DesiredState, observed: ObservedState): string | undefined
+  /** The files to install at the restart. */
+  replaces(member: DesiredMember, hostState: ReachedHost): DesiredFile[]
+  /** Why the member must restart, or undefined if it need not. */
+  reasonFor(
+    member: DesiredMember,
+    hostState: ReachedHost,
+    desired: DesiredState,
+    observed: ObservedState,
+  ): string | undefined
   /** Whether others cannot reach this member until it has restarted. */
   isUrgent?(member: DesiredMember, desired: DesiredState, observed: ObservedState): boolean
-  /** Extends the change, so that the same command on the host does more. */
+  /** Adapts the restart of a member, for example so that its script also installs new binaries. */
   alter?(change: EtcdChange, member: DesiredMember, desired: DesiredState, observed: ObservedState): EtcdChange
 }
 
-export function restartStep(restart: Restart): EtcdStep {
+/**
+ * Members restart in the order of their ranks, the lowest first:
+ * - `stopped`, then `unhealthy`: without quorum no member is healthy, and only starting a stopped one can help.
+ * - `urgent`: the others may lack connections only because they cannot reach this member.
+ * - `disconnected` from its peers: if a connected member came first, each rerun could disconnect one more.
+ * - The healthy followers and then the leader, to which `stopOrderOf` gives 1 and 2.
+ */
+const ranks = { stopped: -3, unhealthy: -2, urgent: -1, disconnected: 0 }
+
+/** Builds a step that restarts the members that the rule selects. The engine applies one restart at a time. */
+export function restartStep(restart: RestartRule): EtcdStep {
   return {
     name: restart.name,
     next: (desired, observed) =>
       reachedHosts(observed)
-        .flatMap(([host, on]) => {
+        .flatMap(([host, hostState]) => {
           const member = desired.members.get(host)
-          const why = member && restart.reasonFor(member, on, desired, observed)
+          const why = member && restart.reasonFor(member, hostState, desired, observed)
           if (member === undefined || why === undefined) return []
-          // A member without connections to its peers comes first. Otherwise each rerun would disconnect one more
-          // member.
-          const at = reachesPeers(desired.cluster, observed, host) ? turnOf(on) : 0
-          // A member may lack connections only because an urgent one cannot be reached.
+          const usualRank = reachesPeers(desired.cluster, observed, host) ? stopOrderOf(hostState) : ranks.disconnected
           const isUrgent = restart.isUrgent?.(member, desired, observed) === true
-          // Without quorum, no member is healthy, and only the start of a stopped one can help.
-          if (!isHealthy(on)) return [{ member, on, why, at: on.process === undefined ? -3 : -2 }]
-          return [{ member, on, why, at: isUrgent ? -1 : at }]
+          if (!isHealthy(hostState))
+            return [{ member, hostState, why, rank: hostState.process === undefined ? ranks.stopped : ranks.unhealthy }]
+          return [{ member, hostState, why, rank: isUrgent ? ranks.urgent : usualRank }]
         })
-        .toSorted((one, other) => one.at - other.at)
-        .map(({ member, on, why }) => {
-          const replaced = differing(on, restart.replaces(member, on))
-          const change = restartChange(desired, observed, member, on, { why, replaced })
+        .toSorted((one, other) => one.rank - other.rank)
+        .map(({ member, hostState, why }) => {
+          const replaced = differing(hostState, restart.replaces(member, hostState))
+          const change = restartChange(desired, observed, member, hostState, { why, replaced })
           return restart.alter?.(change, member, desired, observed) ?? change
         }),
   }
@@ -76,12 +101,13 @@ function restartChange(
   { cluster }: DesiredState,
   observed: ObservedState,
   member: DesiredMember,
-  on: ReachedHost,
+  hostState: ReachedHost,
   { why, replaced }: { why: string; replaced: DesiredFile[] },
 ): EtcdChange {
   const host = member.node.name
-  const diff = diffOf(on, replaced)
-  const transferee = isLeader(on) ? (successorsOf(observed, host) ?? '') : ''
+  const diff = filesDiff(hostState, replaced)
+  // The members that may take over the leadership, or '' if there is nothing to transfer.
+  const transferee = isLeader(hostState) ? (successorsOf(observed, host) ?? '') : ''
   return {
     host,
     what: 'restart the member',
@@ -94,8 +120,10 @@ function restartChange(
         transferee,
         replaced.map((file) => file.path).join(' '),
         ...memberArguments(cluster, member.node),
+        // The script checks that the restarted member connects to these peers; those that it cannot dial anyway are
+        // left out. If that fails, the pattern shows whether it connects from an address that its certificate lacks.
         peersToReach(observed, host, undialable(cluster, host, observed)),
-        namedAddresses(cluster, on),
+        certificateAddressPattern(cluster, hostState),
       ],
       files: replaced,
     },
@@ -103,10 +131,11 @@ function restartChange(
     stateOf: memberState,
     explain: memberFailure(cluster, member.node, 'restart the member', othersHaveQuorum(cluster, host, observed)),
     predict: (before) =>
-      withHost(before, host, (now) => ({
-        ...healthyAfterStart(now, member),
-        files: withInstalled(now, replaced),
-        clock: { ...now.clock, latestMs: Number.MAX_SAFE_INTEGER },
+      withHost(before, host, (current) => ({
+        ...healthyAfterStart(current, member),
+        files: withInstalled(current, replaced),
+        // Predict a start after any possible `sinceMs`, so that `restartAll` does not plan this restart again.
+        clock: { ...current.clock, latestMs: Number.MAX_SAFE_INTEGER },
       })),
   }
 }

@@ -6,7 +6,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasQuorum, isHealthy, memberArguments, voters } from '#observe/members.ts'
-import { namedAddresses, peersToReach } from '#observe/network/peer-connections.ts'
+import { certificateAddressPattern, peersToReach } from '#observe/network/peer-connections.ts'
 import {
   reached,
   reachedHosts,
@@ -17,8 +17,8 @@ import {
 } from '#observe/state.ts'
 import { pushAsItStarts } from './binaries.ts'
 import { insteadOfStart } from './catch-up.ts'
-import { giveData } from './directories.ts'
-import { memoryOf, remembering } from './formed-marker.ts'
+import { changeDataOwner } from './directories.ts'
+import { bootstrapMarkerFiles, withBootstrapMarker } from './formed-marker.ts'
 import { hostChange } from './host-change.ts'
 import {
   archiveEmptyLog,
@@ -31,33 +31,41 @@ import {
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
 
 /**
- * Starts all stopped members at once and waits until they are healthy. With `Type=notify`, systemd reports a member as
- * started only once it has a quorum.
+ * The step that starts all stopped members and waits until they are healthy. They start at once, because with
+ * `Type=notify`, systemd reports a member as started only when it has a quorum. A member that runs but is unhealthy is
+ * waited for, or restarted if waiting cannot help.
  */
 export const start: EtcdStep = {
   name: 'start',
+  // Begin only after all earlier changes, such as the files that etcd needs, have succeeded on all hosts.
   barrier: true,
   next: (desired, observed) => {
     const restartTogether = mayRestartTogether(desired, observed)
-    return reachedHosts(observed).flatMap(([host, on]) => {
+    return reachedHosts(observed).flatMap(([host, hostState]) => {
       const member = desired.members.get(host)
-      if (member === undefined || isHealthy(on)) return []
-      if (on.process === undefined)
+      if (member === undefined || isHealthy(hostState)) return []
+      // A stopped member first gets the ownership of its data, unless another tool has set it up (`found`). If catching
+      // up would take its database over the quota, `insteadOfStart` shrinks that first.
+      if (hostState.process === undefined)
         return [
-          ...(on.found === undefined ? giveData(desired.cluster, host, on) : []),
-          ...(insteadOfStart(desired, member.node, observed) ?? startsOf(desired, member, on, observed)),
+          ...(hostState.found === undefined ? changeDataOwner(desired.cluster, host, hostState) : []),
+          ...(insteadOfStart(desired, member.node, observed) ?? startChanges(desired, member, hostState, observed)),
         ]
       // Waiting does not help if the member runs with other settings than desired: it needs a restart.
-      if (!runsAsDesired(on.process, member)) {
-        const why = describeDifferences(on.process, member)
-        // No leadership to transfer, no files to back up.
-        const restart = { what: 'restart the member', why, observed, text: restartMember, before: ['', ''] }
+      if (!runsAsDesired(hostState.process, member)) {
+        const why = describeDifferences(hostState.process, member)
+        // The empty arguments tell the script that there is no leadership to transfer, and no file to back up.
+        const restart = { what: 'restart the member', why, observed, text: restartMember, argsBefore: ['', ''] }
+        // Unless the whole cluster is down, leave this to the rolling restart, which checks the quorum first.
         return restartTogether ? [startChange(desired, member, restart)] : []
       }
-      if ((restartTogether || hasQuorum(desired.cluster, observed)) && isStuck(desired, member, on))
+      // Without quorum, an unhealthy member may only be waiting for the others, so its own restart would not help.
+      if ((restartTogether || hasQuorum(desired.cluster, observed)) && isStuck(desired, member, hostState))
         return [restartStuck(desired, member, observed)]
-      // In a bootstrap, use the start script: it may have to move an incomplete log away and start the member again.
-      const text = desired.formation.kind === 'formed' ? waitForMember : startMember
+      // `formation` says whether the cluster exists already (`formed`), or this run bootstraps it. In a bootstrap, use
+      // the start script: it may have to move an incomplete log away and start the member again.
+      const isBootstrapped = desired.formation.kind === 'formed'
+      const text = isBootstrapped ? waitForMember : startMember
       const wait = { what: 'wait for the member', why: 'it runs, but is not healthy yet', observed, text }
       return [{ ...startChange(desired, member, wait), waits: true as const }]
     })
@@ -66,18 +74,18 @@ export const start: EtcdStep = {
 
 /**
  * Like `start`, but does not wait for running members, because the next step restarts them one at a time. If all
- * members are down, it restarts them together, as a single one would wait for the others. A member that only fails to
- * answer does not count as down: its host may just lack etcdctl.
+ * members are down, it restarts them together instead, as a single one would wait for the others. A member whose health
+ * is unknown does not count as down: its host may just lack etcdctl.
  */
 export const startBeforeRestart: EtcdStep = {
   ...start,
   next: (desired, observed) => {
-    const isDown = voters(desired.cluster, observed).every(
+    const isClusterDown = voters(desired.cluster, observed).every(
       ({ name, health }) => health === 'down' || reached(observed, name) === undefined,
     )
     return start.next(desired, observed).flatMap((change) => {
       if (change.waits !== true) return [change]
-      const member = isDown ? desired.members.get(change.host) : undefined
+      const member = isClusterDown ? desired.members.get(change.host) : undefined
       return member === undefined ? [] : [restartStuck(desired, member, observed)]
     })
   },
@@ -88,14 +96,14 @@ export const startBeforeRestart: EtcdStep = {
  * timeout if the member may still be loading its data.
  */
 function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, process }: ReachedHost): boolean {
-  const isLoading = unit.active !== 'active' && formation.kind === 'formed'
-  return (process?.upS ?? 0) > (isLoading ? (2 * node.timeouts.startMs) / 1000 : 30)
+  const mayBeLoading = unit.active !== 'active' && formation.kind === 'formed'
+  return (process?.upS ?? 0) > (mayBeLoading ? (2 * node.timeouts.startMs) / 1000 : 30)
 }
 
 /**
  * Returns true if the cluster is down and only a restart of all members at once can help, because a single restarted
  * member would wait for the others. This is the case in a bootstrap without any healthy member. It is also the case if
- * no member of a formed cluster has reported READY to systemd since its start, for example because all certificates
+ * no member of an existing cluster has reported READY to systemd since its start, for example because all certificates
  * have expired. A short time without a leader does not count.
  */
 export function mayRestartTogether(
@@ -105,45 +113,51 @@ export function mayRestartTogether(
   if (restartTogether === true) return true
   if (formation.kind === 'bootstrap') return voters(cluster, observed).every(({ health }) => health === 'down')
   return cluster.nodes.every(({ name }) => {
-    const on = reached(observed, name)
-    return on !== undefined && !isHealthy(on) && (on.process === undefined || on.unit.active !== 'active')
+    const hostState = reached(observed, name)
+    return (
+      hostState !== undefined &&
+      !isHealthy(hostState) &&
+      (hostState.process === undefined || hostState.unit.active !== 'active')
+    )
   })
 }
 
 /**
- * In a bootstrap, each host writes the formed marker itself, once the member list shows that every member has started.
- * This saves a wave. If a member does not start in time, the others do not wait for it, and the step `rememberFormed`
- * writes the markers.
+ * Returns the changes that start a stopped member. After a bootstrap, each host needs a marker file that records it. To
+ * save an SSH round trip, the start script writes it, once the member list shows that every member has started. If one
+ * does not start in time, the later step `rememberFormed` writes the markers.
  */
-function startsOf(
+function startChanges(
   desired: DesiredState,
   member: DesiredMember,
-  on: ReachedHost,
+  hostState: ReachedHost,
   observed: ObservedState,
 ): EtcdChange[] {
   const { cluster, formation } = desired
   const { name } = member.node
-  const about = { what: 'start the member', why: reasonOf(on), observed }
-  if (formation.kind === 'formed' || on.formed !== undefined)
+  const about = { what: 'start the member', why: reasonForStart(hostState), observed }
+  // `formed` means that the bootstrap is over: for the whole cluster, or according to this host's marker.
+  if (formation.kind === 'formed' || hostState.formed !== undefined)
     return [startChange(desired, member, { ...about, text: startMember, hasWholeLog: true })]
-  const pushes = pushAsItStarts(desired, name, on, startDelay(cluster, name))
+  const pushes = pushAsItStarts(desired, name, hostState, startDelay(cluster, name))
   const urls = cluster.nodes.map((node) => peerUrl(cluster, node))
   const { clusterId, members } = idsOfNewCluster(urls, formation.token)
-  const memory = memoryOf(desired, member, on, clusterId)
+  const marker = bootstrapMarkerFiles(desired, member, hostState, clusterId)
+  // `pushes` begins the start, and uploads etcdutl meanwhile. If there is such a change, it has the delay already.
   const text = pushes.length === 0 ? startDelay(cluster, name) + startAndRemember : startAndRemember
-  const change = startChange(desired, member, { ...about, text, after: members, files: memory.files })
+  const change = startChange(desired, member, { ...about, text, argsAfter: members, files: marker.files })
   const predict: EtcdChange['predict'] = (before) =>
-    withHost(change.predict(before), name, (now) => remembering(now, memory))
+    withHost(change.predict(before), name, (current) => withBootstrapMarker(current, marker))
   return [...pushes, { ...change, predict }]
 }
 
 /**
- * Delays the start of each member by a further 0.1 s. A new member asks each peer whether the cluster already exists.
- * If all start at the same instant, the peers listen but do not answer yet, and this costs a second.
+ * A shell line that delays the n-th member by n × 0.1 s. A new member asks each peer whether the cluster already
+ * exists. If all start at the same instant, the peers listen but do not answer yet, and this costs a second.
  */
 function startDelay({ nodes }: Cluster, host: NodeName): string {
-  const place = nodes.findIndex(({ name }) => name === host)
-  return place > 0 ? `sleep ${(place / 10).toFixed(1)}\n` : ''
+  const position = nodes.findIndex(({ name }) => name === host)
+  return position > 0 ? `sleep ${(position / 10).toFixed(1)}\n` : ''
 }
 
 function restartStuck(desired: DesiredState, member: DesiredMember, observed: ObservedState): EtcdChange {
@@ -153,16 +167,17 @@ function restartStuck(desired: DesiredState, member: DesiredMember, observed: Ob
     why: 'it runs, but does not become healthy by itself',
     observed,
     text: restartStuckMember,
-    // Fail if the restarted member cannot reach its peers. Restarting them too would end their connections to it.
-    after: [peersToReach(observed, name), namedAddresses(desired.cluster, reached(observed, name))],
+    // With these arguments, the script fails if the restarted member cannot reach its peers. That stops the run before
+    // it restarts them too, which would end the connections that they still have to it.
+    argsAfter: [peersToReach(observed, name), certificateAddressPattern(desired.cluster, reached(observed, name))],
   })
 }
 
 interface Start extends Pick<EtcdChange, 'what' | 'why'>, Pick<Script, 'text' | 'files'> {
   observed: ObservedState
   /** The arguments before and after those of every start. */
-  before?: readonly string[]
-  after?: readonly string[]
+  argsBefore?: readonly string[]
+  argsAfter?: readonly string[]
   /** False in a bootstrap: an earlier start may have failed before etcd wrote the first entries of its log. */
   hasWholeLog?: boolean
 }
@@ -170,43 +185,54 @@ interface Start extends Pick<EtcdChange, 'what' | 'why'>, Pick<Script, 'text' | 
 function startChange(
   { cluster, formation }: DesiredState,
   { node, environment }: DesiredMember,
-  { what, why, observed, text, before = [], after = [], files, hasWholeLog = formation.kind === 'formed' }: Start,
+  {
+    what,
+    why,
+    observed,
+    text,
+    argsBefore = [],
+    argsAfter = [],
+    files,
+    hasWholeLog = formation.kind === 'formed',
+  }: Start,
 ): EtcdChange {
   const { paths, service } = clusterOn(cluster, node)
-  const log = hasWholeLog ? [] : [paths.data, paths.wal ?? '', service.name]
+  // With a log that lacks its first entries, a member would never elect a leader. `archiveEmptyLog` moves such a log
+  // away.
+  const archiveArgs = hasWholeLog ? [] : [paths.data, paths.wal ?? '', service.name]
   return hostChange(node.name, {
     what,
     why,
     script: {
       text: hasWholeLog ? text : archiveEmptyLog + text,
-      args: [...log, ...before, ...memberArguments(cluster, node), ...after],
+      args: [...archiveArgs, ...argsBefore, ...memberArguments(cluster, node), ...argsAfter],
       ...(files && { files }),
     },
     // Double, because a rollback starts the member a second time.
     timeoutMs: 2 * node.timeouts.startMs + 60_000,
     stateOf: memberState,
     explain: memberFailure(cluster, node, what, hasQuorum(cluster, observed)),
-    after: (now) => healthyAfterStart(now, { environment }),
+    after: (current) => healthyAfterStart(current, { environment }),
   })
 }
 
 /** Predicts the observed state of a member after a successful start. */
 export function healthyAfterStart(
-  now: ReachedHost,
+  current: ReachedHost,
   { environment }: Pick<DesiredMember, 'environment'>,
 ): Pick<ReachedHost, 'unit' | 'process'> & { etcd: ObservedEtcd } {
-  const known = now.etcd ?? { status: undefined, members: undefined, clusterId: toBeFormed }
+  const etcdBefore = current.etcd ?? { status: undefined, members: undefined, clusterId: placeholderClusterId }
   return {
-    unit: { ...now.unit, loaded: true, active: 'active', sub: 'running' },
+    unit: { ...current.unit, loaded: true, active: 'active', sub: 'running' },
     process: { executable: '', upS: 0, environment },
-    etcd: { ...known, healthy: true, trouble: '' },
+    etcd: { ...etcdBefore, healthy: true, trouble: '' },
   }
 }
 
 /** Replaces the cluster ID in predictions, because etcd creates the ID at bootstrap. */
-const toBeFormed = 'known once formed'
+const placeholderClusterId = 'known once formed'
 
-function reasonOf({ unit }: ReachedHost): string {
+function reasonForStart({ unit }: ReachedHost): string {
   if (unit.active === 'failed') return unit.result === '' ? 'it failed' : `it failed: ${unit.result}`
   // ExecStartPre of a drop-in may take long
   if (unit.sub === 'start-pre') return 'it is still starting'

@@ -3,7 +3,7 @@ import type { EtcdChange, HostsStep } from '#desired/state.ts'
 import { arithmeticOf, quorumOf, votesWithout } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isLeader, successorsOf, turnOf, voters } from '#observe/members.ts'
+import { isLeader, successorsOf, stopOrderOf, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { hostChange, stopped } from './host-change.ts'
@@ -12,11 +12,13 @@ import { memberState } from './scripts/startup-failure.ts'
 /** Stops all followers at once and then the leader, so that no member becomes leader just before it is stopped. */
 export const stopAll: HostsStep = {
   name: 'stop',
+  // Begin only after all earlier changes have succeeded on all hosts.
   barrier: true,
+  // A user's playbook must not use this step. Only the command `stop` may, which asks for confirmation first.
   reservedFor: 'stop',
   next: ({ cluster }, observed) => {
-    const running = reachedHosts(observed).filter(([, on]) => runs(on))
-    const followers = running.filter(([, on]) => !isLeader(on))
+    const running = reachedHosts(observed).filter(([, hostState]) => runs(hostState))
+    const followers = running.filter(([, hostState]) => !isLeader(hostState))
     return (followers.length > 0 ? followers : running).flatMap(([host]) =>
       stopChange(cluster, host, { why: 'the whole cluster is being stopped', transferee: '' }),
     )
@@ -28,28 +30,30 @@ export const stopInTurn: HostsStep = {
   name: 'stop in turn',
   next: ({ cluster }, observed) =>
     reachedHosts(observed)
-      .filter(([, on]) => runs(on))
-      .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
-      .flatMap(([host, on]) => {
-        const transferee = isLeader(on) ? (successorsOf(observed, host) ?? '') : ''
+      .filter(([, hostState]) => runs(hostState))
+      .toSorted(([, a], [, b]) => stopOrderOf(a) - stopOrderOf(b))
+      .flatMap(([host, hostState]) => {
+        // The members that may take over the leadership, or '' if there is nothing to transfer.
+        const transferee = isLeader(hostState) ? (successorsOf(observed, host) ?? '') : ''
         const changes = stopChange(cluster, host, { why: 'requested by this command', transferee })
+        // `takesDown` makes the engine apply these changes one at a time, each after a quorum check.
         return changes.map((change) => ({ ...change, takesDown: host }))
       }),
 }
 
-/** Returns true also for a member that keeps crashing and restarting. */
+/** Whether there is something to stop: a process, or a unit that keeps crashing and restarting. */
 export function runs({ process, unit }: ReachedHost): boolean {
   return process !== undefined || ['active', 'activating', 'reloading'].includes(unit.active)
 }
 
-/** Returns the quorum arithmetic for a stop of all members. */
+/** Returns the text that shows the user the votes before and after a stop of all members. */
 export function arithmeticOfAll(cluster: Cluster, observed: ObservedState): string {
   const all = voters(cluster, observed)
   const healthy = all.filter(({ health }) => health === 'healthy').length
   return `${all.length} voter${all.length === 1 ? '' : 's'}, quorum ${quorumOf(all.length)}, healthy ${healthy}: 0 would be left`
 }
 
-/** Returns the quorum arithmetic if stopping these members would lose the quorum. */
+/** Returns such a text if stopping these members would lose the quorum, and otherwise undefined. */
 export function arithmeticWithout(
   cluster: Cluster,
   observed: ObservedState,

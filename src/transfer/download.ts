@@ -8,7 +8,7 @@ import type { Emit } from '#engine/events.ts'
 import { runScript } from '#engine/run-script.ts'
 import { task } from '#engine/task.ts'
 import type { Host } from '#host/host.ts'
-import { inPieces, largeBytes, stallMs, type Piece } from './pieces.ts'
+import { inPieces, largeBytes, stallMs, type FilePiece } from './pieces.ts'
 import { receiveSnapshot, SourceFailed, type Received } from './receive.ts'
 
 export interface Transfer {
@@ -28,11 +28,11 @@ export interface RemoteFile {
   replaces?: boolean
   /** A name for this content. A download with the same name into the same directory resumes an interrupted one. */
   resumesAs?: string
-  /** Replaces facts of the error if the file cannot be read or is damaged. */
+  /** Overrides the default message or advice if the file cannot be read or is damaged. */
   ifFailed?: Partial<ErrorFacts>
 }
 
-/** Copies a file into a local one, which appears only after it was verified. */
+/** Downloads a host's file to the local path `file`, which appears only after the copy was verified. */
 export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile, file: string): Promise<Received> {
   const { path, sizeBytes, what, addsChecksum = false, replaces = false } = remote
   const { emit, signal } = transfer
@@ -45,11 +45,13 @@ export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile,
       next: 'run the same command again; if it fails again, check the disk of this host',
       ...remote.ifFailed,
     })
+  // A small file is not worth resuming: it starts again, and leaves nothing behind.
   const resumesAs = sizeBytes < largeBytes ? undefined : remote.resumesAs
   return task(emit, { id: `download-${host.name}`, what, host: host.name }, (onProgress) =>
     receiveSnapshot(
       { emit, signal, file, sizeBytes, resumesAs, addsChecksum, replaces, damaged: failed },
       async (local) => {
+        // `local` is the partial copy. It is empty unless this resumes an interrupted download.
         const offset = local.sizeBytes()
         const write = (chunk: Uint8Array): void => {
           local.write(chunk)
@@ -69,19 +71,21 @@ export function downloadFile(transfer: Transfer, host: Host, remote: RemoteFile,
   )
 }
 
+/** The file on a host from which pieces are downloaded. `failed` creates the error if it is unreadable or damaged. */
 export interface PieceSource {
   path: string
   what: string
   signal: AbortSignal
-  /** A directory whose time shows that the file is still needed. */
+  /** A directory on the host whose modification time is updated, to show that the file is still needed. */
   inUse?: string
   failed: (answered: string) => SourceFailed
 }
 
+/** Downloads one part of a file with one command, and passes its bytes to `write`. */
 export async function receivePiece(
   host: Host,
   { path, what, signal, inUse = '', failed }: PieceSource,
-  { offset, length, isPacked }: Piece,
+  { offset, length, isPacked }: FilePiece,
   write: (chunk: Uint8Array) => void,
 ): Promise<void> {
   let arrived = 0
@@ -102,7 +106,10 @@ export async function receivePiece(
   }
 }
 
-/** `write` and `end` throw an error of the earlier chunks. */
+/**
+ * Decompresses a gzip stream into `take`. That happens asynchronously, so an error is thrown by the next `write` or
+ * `end`.
+ */
 function unpacking(take: (chunk: Uint8Array) => void, failed: PieceSource['failed']) {
   const gunzip = createGunzip({ chunkSize: 256 * 1024 })
   let failure: { error: unknown } | undefined

@@ -4,6 +4,7 @@ import { basename, dirname, resolve } from 'node:path'
 
 import { renamePath, syncPath } from '#base/durable-files.ts'
 import { DeployError } from '#base/errors.ts'
+import { prepareSecretFile } from '#base/secret-files.ts'
 import type { Emit } from '#engine/events.ts'
 import { newGrowth, setSize } from '#etcd/snapshot/growth.ts'
 import { knownFacts } from '#etcd/snapshot/known-facts.ts'
@@ -11,21 +12,29 @@ import { runJob, threadFromBytes } from '#etcd/snapshot/run-job.ts'
 import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import type { SnapshotSum } from '#etcd/snapshot/snapshot-sum.ts'
 import { bytesText } from '#ui/units.ts'
-import { claimPart, giveName, refuseExisting } from './part-files.ts'
+import { reservePartFile, publishPartFile, refuseExisting } from './part-files.ts'
 
+/** Describes the download of a snapshot into the local `file`. */
 export interface Receiving {
   emit: Emit
   signal?: AbortSignal
   file: string
   /** The expected size. */
   sizeBytes: number
-  /** The name of the content, if an interrupted download is kept and resumed. */
+  /**
+   * If set, an interrupted download keeps its partial file under this name, and a later one with the same name resumes
+   * it.
+   */
   resumesAs?: string | undefined
-  /** After an interruption, returns false if the source is lost with it. */
+  /**
+   * Called after an interruption. Returns false if the source no longer exists, so that the partial file is of no use.
+   */
   canResume?: () => boolean
+  /** The source is a member's database, which has no checksum at its end. Append one, which makes it a snapshot. */
   addsChecksum?: boolean
-  /** An earlier file is replaced, but stays if the download fails, or brings no valid database. */
+  /** Allows replacing an existing `file`. That file stays if the download fails, or brings no valid database. */
   replaces?: boolean
+  /** Creates the error for a source that arrives damaged. */
   damaged: (why: string) => SourceFailed
 }
 
@@ -36,6 +45,7 @@ export interface Received {
   sha256: string
 }
 
+/** The local file that a download writes to. */
 export interface GrowingFile {
   /** Includes the bytes of an interrupted download. */
   sizeBytes(): number
@@ -48,10 +58,13 @@ export interface GrowingFile {
 /** The source is missing or damaged, so that the bytes so far are of no use. */
 export class SourceFailed extends DeployError {}
 
-/** The source has arrived, but is no valid database. So the earlier file has stayed. */
+/** The download was to replace an existing file, but is no valid database. So the existing file has stayed. */
 export class EarlierCopyKept extends SourceFailed {}
 
-/** Hashes a snapshot while `fill` writes it. The file gets its name only once verified. */
+/**
+ * Receives a snapshot, whose bytes `fill` writes. They go to a partial file and are hashed meanwhile. The file gets its
+ * final name only once it is verified.
+ */
 export async function receiveSnapshot(
   receiving: Receiving,
   fill: (local: GrowingFile) => Promise<void>,
@@ -59,28 +72,30 @@ export async function receiveSnapshot(
   const { emit, resumesAs, addsChecksum, replaces = false } = receiving
   const file = resolve(receiving.file)
   if (!replaces) refuseExisting(file)
-  const { path, handle, resumedBytes } = await openPart(file, resumesAs).catch(explained(file))
+  const { path, handle, resumedBytes } = await openPart(file, resumesAs).catch(throwAsWriteError(file))
   const local = growingFile(handle, resumedBytes, receiving.sizeBytes, file)
-  let isKept = false
+  let keepsPartFile = false
   try {
     if (resumedBytes > 0) emit({ type: 'note', message: `resuming the download after ${bytesText(resumedBytes)}` })
     await fill(local).catch((error: unknown) => {
       const isInterrupted = !(error instanceof SourceFailed || error instanceof NotWritten)
-      isKept = isInterrupted && resumesAs !== undefined && local.sizeBytes() > 0 && receiving.canResume?.() !== false
+      keepsPartFile =
+        isInterrupted && resumesAs !== undefined && local.sizeBytes() > 0 && receiving.canResume?.() !== false
       throw error
     })
     const sum = await local.end()
     if (addsChecksum) local.write(Buffer.from(sum.sha256, 'hex'))
     else if (sum.broken !== undefined) throw receiving.damaged(sum.broken)
     if (replaces && existsSync(file)) await refuseInvalid(path, receiving)
-    await keep(handle, local.synced(), path, { file, replaces }).catch(explained(file))
-    const known = { sizeBytes: local.sizeBytes(), sha256: addsChecksum ? sum.sha256WithSum : sum.sha256 }
-    knownFacts(handle.fd).sum = known
-    return { file, ...known }
+    await syncAndPublish(handle, local.synced(), path, { file, replaces }).catch(throwAsWriteError(file))
+    const sizeAndHash = { sizeBytes: local.sizeBytes(), sha256: addsChecksum ? sum.sha256WithSum : sum.sha256 }
+    // Cache the checksum, so that this process need not hash the file again.
+    knownFacts(handle.fd).sum = sizeAndHash
+    return { file, ...sizeAndHash }
   } finally {
     await local.stop()
     await handle.close()
-    if (!isKept) await rm(path, { force: true })
+    if (!keepsPartFile) await rm(path, { force: true })
     else
       emit({
         type: 'note',
@@ -89,7 +104,10 @@ export async function receiveSnapshot(
   }
 }
 
-/** A member's database has no checksum of its own, so a complete copy can still be damaged. */
+/**
+ * Reads the new file before it replaces an earlier copy. A member's database has no checksum of its own, so even a
+ * complete copy can be damaged.
+ */
 async function refuseInvalid(part: string, { file, damaged, signal }: Receiving): Promise<void> {
   await snapshotStatus(part, signal && { signal }).catch((error: unknown) => {
     if (signal?.aborted === true || !(error instanceof DeployError)) throw error
@@ -100,39 +118,48 @@ async function refuseInvalid(part: string, { file, damaged, signal }: Receiving)
 }
 
 async function openPart(file: string, resumesAs: string | undefined) {
-  const { path, exists } = await claimPart(dirname(file), resumesAs ?? basename(file), resumesAs !== undefined)
-  const handle = await open(path, exists ? 'r+' : 'wx+', 0o600)
+  prepareSecretFile(file)
+  const { path, exists } = await reservePartFile(dirname(file), resumesAs ?? basename(file), resumesAs !== undefined)
+  const handle = await open(path, exists ? 'r+' : 'wx+', prepareSecretFile(path))
   return { path, handle, resumedBytes: (await handle.stat()).size }
 }
 
 const syncEveryBytes = 64 * 2 ** 20
 
-/** A thread hashes the file close behind the writer, while its bytes are still in the cache of the kernel. */
+/**
+ * Creates the `GrowingFile`. A thread hashes it close behind the writer, while its bytes are still in the kernel's
+ * cache.
+ */
 function growingFile(handle: FileHandle, resumedBytes: number, expectedBytes: number, file: string) {
   const { fd: descriptor } = handle
-  const [growth, stopped] = [newGrowth(), new AbortController()]
+  const growth = newGrowth()
+  const stopped = new AbortController()
   let sizeBytes = resumedBytes
   setSize(growth, sizeBytes)
+  // A small file is hashed only at the end. For a large one, `growth` tells the thread how far it may read.
   let sum =
     expectedBytes < threadFromBytes
       ? undefined
       : runJob('sum', { descriptor, sizeBytes, growth }, { signal: stopped.signal })
   sum?.catch(() => {})
-  let [syncedBytes, isSyncing, syncing] = [sizeBytes, false, Promise.resolve()]
+  let syncedBytes = sizeBytes
+  let isSyncing = false
+  let syncing = Promise.resolve()
   let isComplete = false
   return {
     sizeBytes: () => sizeBytes,
     write(chunk: Uint8Array): void {
       try {
-        for (let at = 0; at < chunk.length;) at += writeSync(descriptor, chunk, at, chunk.length - at, sizeBytes + at)
+        for (let offset = 0; offset < chunk.length;)
+          offset += writeSync(descriptor, chunk, offset, chunk.length - offset, sizeBytes + offset)
       } catch (error) {
-        explained(file)(error)
+        throwAsWriteError(file)(error)
       }
       sizeBytes += chunk.length
       if (!isComplete) setSize(growth, sizeBytes)
       if (isSyncing || sizeBytes - syncedBytes < syncEveryBytes) return
-      // The disk works meanwhile, so that the last sync is short. A failure stays in `syncing`: the kernel reports it
-      // only once.
+      // Sync in the background, so that the last sync is short. Keep a failure in `syncing`, because the kernel reports
+      // it only once.
       syncedBytes = sizeBytes
       isSyncing = true
       syncing = handle.datasync().then(() => void (isSyncing = false))
@@ -142,7 +169,7 @@ function growingFile(handle: FileHandle, resumedBytes: number, expectedBytes: nu
       isComplete = true
       setSize(growth, sizeBytes, true)
       sum ??= runJob('sum', { descriptor, sizeBytes })
-      return sum.catch(explained(file))
+      return sum.catch(throwAsWriteError(file))
     },
     synced: () => syncing,
     async stop(): Promise<void> {
@@ -152,7 +179,7 @@ function growingFile(handle: FileHandle, resumedBytes: number, expectedBytes: nu
   }
 }
 
-async function keep(
+async function syncAndPublish(
   handle: FileHandle,
   earlierSync: Promise<void>,
   part: string,
@@ -161,14 +188,14 @@ async function keep(
   await earlierSync
   await handle.sync()
   if (replaces) return renamePath(part, file)
-  giveName(part, file)
+  publishPartFile(part, file)
   syncPath(dirname(file))
 }
 
 class NotWritten extends DeployError {}
 
 /** Adds the file name to errors of the controller's disk. */
-function explained(file: string): (error: unknown) => never {
+function throwAsWriteError(file: string): (error: unknown) => never {
   return (error) => {
     if (error instanceof DeployError) throw error
     const { code = '', message } = error as NodeJS.ErrnoException

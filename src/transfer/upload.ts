@@ -39,21 +39,22 @@ export async function uploadSnapshot(
   }
   const send = async ({ descriptor }: OpenFile, onProgress: OnProgress): Promise<void> => {
     const longMs = stallMs + timeForSize(sizeBytes)
-    const found = await run(
+    const remoteState = await run(
       { text: beginUpload, args: [path, String(sizeBytes), hasBlake2b() ? 'b2sum' : ''] },
       { timeoutMs: longMs },
     )
-    if (found === 'complete') return
+    if (remoteState === 'complete') return
     // Check that the local file still has the expected checksum, because the pieces are verified only against that
     // file.
     const known = knownFacts(descriptor)
     if ((known.sum ??= await runJob('sum', { descriptor, sizeBytes }, { signal })).sha256 !== sha256)
       throw changed(file)
-    const [name, arrived, itsSum] = found.split(' ')
+    // The host answers with its checksum program, and the size and the checksum of what an earlier upload has left.
+    const [name, arrived, remoteSum] = remoteState.split(' ')
     const program = name === 'b2sum' ? name : 'sha256sum'
     const algorithm = program === 'b2sum' ? 'blake2b512' : 'sha256'
     const length = Math.min(Number(arrived) || 0, sizeBytes)
-    const isIntact = length > 0 && (await hasSum(readRange(file, { offset: 0, length }, algorithm), itsSum, signal))
+    const isIntact = length > 0 && (await hasSum(readRange(file, { offset: 0, length }, algorithm), remoteSum, signal))
     // The last piece gives the file its name, so at least one byte must be left.
     const offset = isIntact ? Math.min(length, sizeBytes - 1) : 0
     if (offset > 0) emit({ type: 'note', message: `resuming the upload after ${bytesText(offset)}` })
@@ -62,11 +63,13 @@ export async function uploadSnapshot(
       const source = readRange(file, piece, algorithm, (done) => onProgress(done, sizeBytes))
       const isLast = piece.offset + piece.length === sizeBytes
       const digest = (): string => {
+        // The cache returns another object once the file has been modified.
         if (knownFacts(descriptor) !== known) throw changed(file)
         return source.digest()
       }
       const input = framesOf(piece, { ...source, digest })
-      // The last piece syncs the whole file. A run that resumes compares the part that has arrived.
+      // `changes: false` skips the sync after each piece: the last piece syncs the whole file, and a resumed run
+      // verifies the part that has arrived.
       await run({ text: takePiece, args, changes: false }, { input, timeoutMs: isLast ? longMs : stallMs })
     })
   }

@@ -6,21 +6,27 @@ import { Secret } from '#base/secret.ts'
 import type { Ask } from '#engine/events.ts'
 import { cleanLine, wrap } from './text.ts'
 
+/**
+ * The questions that a command can ask on the terminal. Without a terminal, they throw. `flag` is the command-line
+ * option that answers a question in advance, such as `--yes`.
+ */
 export interface AskPerson extends Ask {
-  /** `withdrawn` closes the question, which then throws. */
+  /** Asks for yes or no. If the signal `withdrawn` is aborted, the question closes and throws. */
   confirm(question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
+  /** Asks for a confirmation that the user gives by typing `expected`. */
   typed(question: string, expected: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
   /** `instead` explains how to provide the secret without a terminal. */
   secret(label: string, instead: string): Promise<Secret>
-  /** Returns the input unchanged. `flag` is the option that replaces the question without a terminal. */
+  /** Asks for a line of text. `flag` is only named in the error if there is no terminal. */
   text(question: string, flag: string): Promise<string>
 }
 
+/** What `createAsk` needs of the running command. */
 export interface Asking {
   /** The options on the command line. If the option of a question is among them, the answer is yes. */
   given: ReadonlySet<string>
   signal: AbortSignal
-  /** Runs a question while the live view is hidden. */
+  /** Hides the progress display while `work` asks its question. */
   aside<T>(work: () => Promise<T>): Promise<T>
   /** Called after Ctrl-C at a question. By default sends SIGINT to this process, as Ctrl-C does elsewhere. */
   interrupt?: () => void
@@ -33,13 +39,15 @@ export interface Asking {
 export function createAsk(asking: Asking): AskPerson {
   const { input = process.stdin, output = process.stderr } = asking
   const interrupt = asking.interrupt ?? (() => process.kill(process.pid, 'SIGINT'))
-  // Logins run at the same time, but the user answers one question after the other.
-  let before: Promise<unknown> = Promise.resolve()
+  // Parallel SSH logins may each ask something, so questions wait for their turn.
+  let previousQuestion: Promise<unknown> = Promise.resolve()
 
   function read(prompt: string, echo = true, withdrawn?: AbortSignal): Promise<string> {
     const signal = withdrawn === undefined ? asking.signal : AbortSignal.any([asking.signal, withdrawn])
-    const turn = before.then(() => asking.aside(() => readLine(prompt, { input, output, signal, interrupt, echo })))
-    before = turn.catch(() => {})
+    const turn = previousQuestion.then(() =>
+      asking.aside(() => readLine(prompt, { input, output, signal, interrupt, echo })),
+    )
+    previousQuestion = turn.catch(() => {})
     return turn
   }
 
@@ -53,6 +61,10 @@ export function createAsk(asking: Asking): AskPerson {
     })
   }
 
+  /**
+   * Returns what the user has typed, or undefined if `flag` is on the command line, which answers the question with
+   * yes.
+   */
   async function answer(
     question: string,
     flag: string,
@@ -66,21 +78,21 @@ export function createAsk(asking: Asking): AskPerson {
 
   return {
     async confirm(question, flag, withdrawn) {
-      const typed = await answer(question, flag, `${shown(`${question} [y/N]`, output)} `, withdrawn)
+      const typed = await answer(question, flag, `${printable(`${question} [y/N]`, output)} `, withdrawn)
       return typed === undefined || /^y(es)?$/i.test(typed.trim())
     },
     async typed(question, expected, flag, withdrawn) {
       const typed = await answer(
         question,
         flag,
-        `${shown(question, output)}\nType ${expected} to continue: `,
+        `${printable(question, output)}\nType ${expected} to continue: `,
         withdrawn,
       )
       return typed === undefined || typed.trim() === expected
     },
     async text(question, flag) {
       refuseWithoutTerminal(question, `${flag} answers it.`)
-      return read(`${shown(`${question}:`, output)} `)
+      return read(`${printable(`${question}:`, output)} `)
     },
     async secret(label, instead) {
       refuseWithoutTerminal(label, instead)
@@ -100,7 +112,7 @@ interface LineSource {
 function readLine(prompt: string, { input, output, signal, interrupt, echo }: LineSource): Promise<string> {
   signal.throwIfAborted()
   const silent = new Writable({ write: (_chunk, _encoding, done) => done() })
-  // Without echo, readline writes to a null stream. It must not know the prompt, or it would erase it.
+  // To hide a secret, readline writes to a null stream. The prompt is then printed directly, bypassing readline.
   const lines = createInterface({ input, output: echo ? output : silent, terminal: true, historySize: 0 })
   return new Promise<string>((resolve, reject) => {
     const end = (settle: () => void) => {
@@ -136,7 +148,7 @@ function readLine(prompt: string, { input, output, signal, interrupt, echo }: Li
 }
 
 /** Wraps a question and removes control characters, because it may contain text from a host. */
-function shown(question: string, { columns }: NodeJS.WriteStream): string {
+function printable(question: string, { columns }: NodeJS.WriteStream): string {
   return question
     .split('\n')
     .flatMap((line) => wrap(cleanLine(line), columns - 1))

@@ -15,20 +15,23 @@ interface Done {
   what: string
 }
 
-/** The columns in which a line lists finished work. It only counts the rest. */
+/** The width up to which a line lists finished work. Further work is only counted. */
 const listWidth = 72
 
 /**
- * Stages, notes, warnings, failures and changes that stop a member are shown at once. The work between them is summed
- * up in one line for each set of hosts. After a failure, and for changes that no stage describes, that line lists all
- * work without shortening. A task that the controller repeats is named only once.
+ * Stages (the main parts of a run), notes, warnings, failures and changes that stop a member are shown at once. The
+ * work between them is summed up in one line for each set of hosts. After a failure, and for changes outside of a
+ * stage, that line lists all work without shortening. A repeated task on this machine is named only once.
  */
 export function brief(): Brief {
+  /** Finished work that no line has named yet. */
   const done: Done[] = []
+  /** The IDs of the changes whose beginning got its own line, and which therefore need no summary. */
   const announced = new Set<string>()
   const finishedTasks = new Set<string>()
   let withDiffs = false
   let isInStage = false
+  /** How many changes of the current batch (the event `wave`) have not ended yet. */
   let openChanges = 0
 
   function isShown(event: RunEvent): boolean {
@@ -38,18 +41,18 @@ export function brief(): Brief {
     return ['run-begin', 'run-end', 'stage-begin', 'warning', 'note', 'pause', 'error'].includes(event.type)
   }
 
-  function take(width: number): string[] {
+  function flushDone(width: number): string[] {
     return linesOf(done.splice(0), width)
   }
 
   function linesBefore(event: RunEvent): string[] {
     const hasFailed = event.type === 'error' || ('outcome' in event && event.outcome === 'failed')
-    if (hasFailed || (event.type === 'change-end' && !isInStage && openChanges <= 0)) return take(Infinity)
-    return isShown(event) || event.type === 'stage-end' ? take(listWidth) : []
+    if (hasFailed || (event.type === 'change-end' && !isInStage && openChanges <= 0)) return flushDone(Infinity)
+    return isShown(event) || event.type === 'stage-end' ? flushDone(listWidth) : []
   }
 
   return {
-    rest: () => take(Infinity),
+    rest: () => flushDone(Infinity),
     read(event) {
       if (event.type === 'run-begin') withDiffs = showsDiffs(event.command)
       if (event.type === 'stage-begin' || event.type === 'stage-end') isInStage = event.type === 'stage-begin'
@@ -58,12 +61,16 @@ export function brief(): Brief {
       if (event.type === 'change-begin' && isShown(event)) announced.add(event.id)
       const isRepeated = event.type === 'task-end' && finishedTasks.has(event.what)
       if (event.type === 'task-end' && event.outcome === 'done') finishedTasks.add(event.what)
-      if ('outcome' in event && event.outcome === 'done' && !announced.delete(event.id) && !isRepeated) done.push(event)
+      if ('outcome' in event && event.outcome === 'done') {
+        const wasAnnounced = announced.delete(event.id)
+        if (!wasAnnounced && !isRepeated) done.push(event)
+      }
       return { lines: linesBefore(event), isShown: isShown(event) }
     },
   }
 }
 
+/** Makes one line for each set of hosts, such as `done on a, b: write the unit; reload systemd; and 2 more`. */
 function linesOf(done: readonly Done[], width: number): string[] {
   const hostsOf = (what: string): string =>
     [...new Set(done.flatMap((each) => (each.what === what ? (each.host ?? []) : [])))].toSorted().join(', ')

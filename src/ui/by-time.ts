@@ -18,7 +18,7 @@ export interface ByTime {
 }
 
 /** The highest number of lines of one host that may wait. */
-const mostWaiting = 2000
+const maxWaitingLines = 2000
 
 /**
  * Prints a line as soon as every other unfinished host has a later line. Not for endless output: a host without new
@@ -30,23 +30,24 @@ export function byTime(
 ): ByTime {
   const waiting = new Map(hosts.map((host): [string, Timed[]] => [host, []]))
   const unfinished = new Set(hosts)
-  const latest = new Map<string, number>()
-  const blocked = new Map<string, () => void>()
+  const latestMsByHost = new Map<string, number>()
+  const resumeByHost = new Map<string, () => void>()
+  /** The last promise with which the output has asked for a pause. */
   let written: Promise<void> | undefined
 
   function next(): Timed | undefined {
     const firsts = [...waiting].flatMap(([host, [first]]) => (first === undefined ? [] : [{ host, first }]))
-    const isComplete = [...unfinished].every((host) => firsts.some((each) => each.host === host))
-    if (!isComplete || firsts.length === 0) return undefined
+    const hasLineOfEachHost = [...unfinished].every((host) => firsts.some((each) => each.host === host))
+    if (!hasLineOfEachHost || firsts.length === 0) return undefined
     const { host } = firsts.reduce((best, each) => (each.first.atMs < best.first.atMs ? each : best))
     return waiting.get(host)?.shift()
   }
 
   function print(): void {
     for (let line = next(); line !== undefined; line = next()) written = write(line.stream, line.text) ?? written
-    for (const [host, resume] of blocked)
-      if ((waiting.get(host)?.length ?? 0) <= mostWaiting) {
-        blocked.delete(host)
+    for (const [host, resume] of resumeByHost)
+      if ((waiting.get(host)?.length ?? 0) <= maxWaitingLines) {
+        resumeByHost.delete(host)
         resume()
       }
   }
@@ -56,13 +57,13 @@ export function byTime(
       const queue = waiting.get(host) ?? []
       for (const { original, text } of lines) {
         // A continuation line has no time of its own.
-        const atMs = Math.max(latest.get(host) ?? 0, timeOf(original))
-        latest.set(host, atMs)
+        const atMs = Math.max(latestMsByHost.get(host) ?? 0, timeOf(original))
+        latestMsByHost.set(host, atMs)
         queue.push({ atMs, stream, text })
       }
       print()
-      if (queue.length <= mostWaiting) return written
-      return new Promise((resolve) => blocked.set(host, resolve))
+      if (queue.length <= maxWaitingLines) return written
+      return new Promise((resolve) => resumeByHost.set(host, resolve))
     },
     end(host) {
       unfinished.delete(host)
@@ -73,8 +74,8 @@ export function byTime(
 
 /** Reads the time of a journal line. etcd's own time is preferred, because the journal has only whole seconds. */
 function timeOf(line: string): number {
-  const [, own] = /"ts":"(\d{4}-[\dT:.-]+(?:Z|[+-]\d\d:?\d\d))"/.exec(line) ?? []
+  const [, etcdTime] = /"ts":"(\d{4}-[\dT:.-]+(?:Z|[+-]\d\d:?\d\d))"/.exec(line) ?? []
   const [journal] = /^\d{4}-\d\d-\d\dT[\d:]+(?:Z|[+-]\d\d:?\d\d)/.exec(line) ?? []
-  const atMs = Date.parse((own ?? journal ?? '').replace(/([+-]\d\d)(\d\d)$/, '$1:$2'))
+  const atMs = Date.parse((etcdTime ?? journal ?? '').replace(/([+-]\d\d)(\d\d)$/, '$1:$2'))
   return Number.isNaN(atMs) ? 0 : atMs
 }

@@ -28,7 +28,7 @@ export async function loadColors(requested: boolean): Promise<Colors> {
 }
 
 /** The colours for an output of this process. */
-export function colorsOf(stream: 'stdout' | 'stderr'): Promise<Colors> {
+export function loadColorsFor(stream: 'stdout' | 'stderr'): Promise<Colors> {
   return loadColors(wantsColors(process[stream].isTTY, process.env))
 }
 

@@ -5,11 +5,14 @@ import { manual } from '#base/manual.ts'
 import type { Colors } from './colors.ts'
 import { adviceLines, cleanLine, lastLines } from './text.ts'
 
-/** Formats an error for the terminal. All errors are formatted here. */
+/**
+ * Formats an error for the terminal. A `DeployError` is an expected failure, which says what was `tried`, what the
+ * other side `answered`, and what to do `next`. `DeployErrors` holds several. Anything else is a bug.
+ */
 export function wordError(thrown: unknown, colors: Colors): string {
-  const error = explained(thrown)
+  const error = explainFipsError(thrown)
   if (error instanceof DeployErrors) return wordProblems(error, colors)
-  if (error instanceof DeployError) return block(error, hostsOf([error]), colors).join('\n')
+  if (error instanceof DeployError) return errorLines(error, hostsOf([error]), colors).join('\n')
   return wordBug(error, colors)
 }
 
@@ -18,7 +21,7 @@ export function exitCodeOf(error: unknown): ExitCode {
 }
 
 export function errorJson(thrown: unknown): ErrorJson {
-  const error = explained(thrown)
+  const error = explainFipsError(thrown)
   if (error instanceof DeployErrors) {
     const { code, message, problems } = error
     return { code, message, exitCode: error.exitCode, problems: problems.map((each) => errorJson(each)) }
@@ -39,7 +42,7 @@ export function errorJson(thrown: unknown): ErrorJson {
 }
 
 /** In FIPS mode, OpenSSL can reject any algorithm, key size or passphrase, which is no bug of this program. */
-function explained(error: unknown): unknown {
+function explainFipsError(error: unknown): unknown {
   const { code, message } = error instanceof Error ? (error as NodeJS.ErrnoException) : {}
   if (!/^ERR_(OSSL|CRYPTO)_/.test(String(code)) || getFips() === 0) return error
   return new DeployError({
@@ -50,15 +53,18 @@ function explained(error: unknown): unknown {
   })
 }
 
+const maxTriedLines = 5
 const maxAnswerLines = 20
+const maxStackLines = 40
 
-function block(error: DeployError, hosts: string, colors: Colors): string[] {
+function errorLines(error: DeployError, hosts: string, colors: Colors): string[] {
   const mark = error.exitCode === exitCode.interrupted ? colors.yellow('◼') : colors.red('✖')
   const host = hosts === '' ? '' : `${colors.bold(hosts)}: `
+  // Only a code that names a particular failure is shown, with a pointer to the manual.
   const code = specificCode(error)
   return [
     `${mark} ${host}${cleanLine(error.message)}`,
-    ...field('tried', error.tried === undefined ? [] : lastLines(error.tried, 5), colors),
+    ...field('tried', error.tried === undefined ? [] : lastLines(error.tried, maxTriedLines), colors),
     ...field('answered', error.answered === undefined ? [] : lastLines(error.answered, maxAnswerLines), colors),
     ...field('next', adviceLines(error.next), colors),
     ...field(
@@ -77,13 +83,13 @@ function field(name: string, lines: string[], colors: Colors): string[] {
 }
 
 function wordProblems({ message, problems }: DeployErrors, colors: Colors): string {
-  // Show the same error of several hosts only once.
-  const alike = Map.groupBy(problems, ({ message, tried, answered, next }) =>
+  // If several hosts have the same error, show it once, with all their names.
+  const identicalErrors = Map.groupBy(problems, ({ message, tried, answered, next }) =>
     JSON.stringify([message, tried, answered, next]),
   )
-  const blocks = [...alike.values()].flatMap((same) => {
-    const [first] = same
-    return first === undefined ? [] : [block(first, hostsOf(same), colors).join('\n')]
+  const blocks = [...identicalErrors.values()].flatMap((group) => {
+    const [first] = group
+    return first === undefined ? [] : [errorLines(first, hostsOf(group), colors).join('\n')]
   })
   return [colors.bold(cleanLine(message)), ...blocks].join('\n\n')
 }
@@ -95,7 +101,7 @@ function hostsOf(errors: DeployError[]): string {
 function wordBug(error: unknown, colors: Colors): string {
   return [
     `${colors.red('✖')} ${cleanLine(messageOf(error))}`,
-    ...lastLines(stackOf(error), 40).map((line) => `    ${colors.dim(line)}`),
+    ...lastLines(stackOf(error), maxStackLines).map((line) => `    ${colors.dim(line)}`),
     '',
     'This is a bug in etcd-deploy. Please report it with the lines above.',
     'You can run the same command again: it reads the hosts again and resumes.',
@@ -108,7 +114,8 @@ function messageOf(error: unknown): string {
 
 function stackOf(error: unknown): string {
   if (!(error instanceof Error)) return ''
-  const own = (error.stack ?? '').split('\n').slice(error.message.split('\n').length)
+  // A stack begins with the message, which is printed separately.
+  const frames = (error.stack ?? '').split('\n').slice(error.message.split('\n').length)
   const cause = error.cause instanceof Error ? [`caused by ${messageOf(error.cause)}`, stackOf(error.cause)] : []
-  return [...own, ...cause].map((line) => line.trim()).join('\n')
+  return [...frames, ...cause].map((line) => line.trim()).join('\n')
 }

@@ -1,6 +1,6 @@
 import { byTime } from './by-time.ts'
 import type { Colors } from './colors.ts'
-import { jsonLine, type Line } from './json.ts'
+import { jsonLine, type JsonLine } from './json.ts'
 import { lineCutter, type LineCutter } from './line-cutter.ts'
 import { clean, pad, widthOf } from './text.ts'
 
@@ -33,12 +33,12 @@ export function hostLines({ hosts, form, write, isJournal = false }: HostLinesOp
   const cutters = new Map(
     hosts.map((host): [string, Record<Stream, LineCutter>] => [host, { stdout: lineCutter(), stderr: lineCutter() }]),
   )
-  const sorted = isJournal ? byTime(hosts, write) : undefined
+  const timeSorter = isJournal ? byTime(hosts, write) : undefined
   function print(host: string, from: Stream, lines: readonly string[]): Promise<void> | undefined {
     if (lines.length === 0) return undefined
-    if (sorted !== undefined) {
-      const formed = lines.map((original) => ({ original, text: form.line(host, from, original) }))
-      return sorted.add(host, form.stream(from), formed)
+    if (timeSorter !== undefined) {
+      const formatted = lines.map((original) => ({ original, text: form.line(host, from, original) }))
+      return timeSorter.add(host, form.stream(from), formatted)
     }
     return write(form.stream(from), lines.map((text) => form.line(host, from, text)).join(''))
   }
@@ -46,7 +46,7 @@ export function hostLines({ hosts, form, write, isJournal = false }: HostLinesOp
     add: (host, from, bytes) => print(host, from, cutters.get(host)?.[from].add(bytes) ?? []),
     end(host) {
       for (const from of streams) void print(host, from, cutters.get(host)?.[from].end() ?? [])
-      sorted?.end(host)
+      timeSorter?.end(host)
     },
   }
 }
@@ -61,13 +61,13 @@ export function linesForPeople(hosts: readonly string[], colors: Record<Stream, 
       const styles = [cyan, green, yellow, bold]
       const style = styles[hosts.indexOf(host) % styles.length] ?? bold
       const bar = from === 'stderr' ? red('|') : dim('|')
-      return `${style(pad(host, width))} ${bar} ${harmless(text)}`.trimEnd() + '\n'
+      return `${style(pad(host, width))} ${bar} ${cleanKeepingTabs(text)}`.trimEnd() + '\n'
     },
   }
 }
 
 /** Keeps tabs, because other programs may split the lines at them. */
-function harmless(text: string): string {
+function cleanKeepingTabs(text: string): string {
   return text.split('\t').map(clean).join('\t')
 }
 
@@ -81,4 +81,4 @@ export type HostEvent =
   | { type: 'exit'; host: string; exitCode: number }
   | { type: 'end'; exitCode: number }
 
-export type HostLine = Line & HostEvent
+export type HostLine = JsonLine & HostEvent

@@ -4,24 +4,25 @@ import type { RunEvent } from '#engine/events.ts'
 import type { HostEvent, HostLine } from './host-lines.ts'
 import type { Renderer } from './renderer.ts'
 
-/** Prints a line for each event. `v` increases only with incompatible changes. */
-export type EventLine = Line & RunEvent
+/** The line that `--json` prints for each event of a run. */
+export type EventLine = JsonLine & RunEvent
 
-export interface Line extends Suggesting {
+/** The keys that all lines have. `v` is the version of the format, and increases only with incompatible changes. */
+export interface JsonLine extends Suggesting {
   v: 1
   /** RFC 3339. */
   time: string
 }
 
 /** Replaces the result if a command failed. */
-export interface ErrorLine extends Line {
+export interface ErrorLine extends JsonLine {
   type: 'error'
   error: ErrorJson
   /** Only if `status` was called with several inventories. */
   inventory?: string
 }
 
-export interface WarningLine extends Line {
+export interface WarningLine extends JsonLine {
   type: 'warning'
   code?: string
   message: string
@@ -41,8 +42,8 @@ export function jsonText(output: object): string {
     const { type, message, next, finish, abort, undo } = value as Record<string, unknown>
     // Take suggestions only from the messages of notes and pauses, because other messages may quote a host's output.
     const advice = [(type === 'note' || type === 'pause') && message, next, finish, abort, undo].flat()
-    const found = advice.flatMap((text) => (typeof text === 'string' ? suggestionsIn(text) : []))
-    return found.length === 0 ? value : { ...value, suggestions: found.map(({ args }) => args) }
+    const suggestions = advice.flatMap((text) => (typeof text === 'string' ? suggestionsIn(text) : []))
+    return suggestions.length === 0 ? value : { ...value, suggestions: suggestions.map(({ args }) => args) }
   })
 }
 
@@ -52,17 +53,17 @@ export function jsonRenderer(write: (line: string) => void, now: () => number = 
   const lastBytesAtMs = new Map<string, number>()
 
   /** Uploads can report progress hundreds of times a second. Only ten lines a second and the last one are printed. */
-  function isNews(event: RunEvent): boolean {
+  function isDue(event: RunEvent): boolean {
     if (event.type !== 'progress' || event.state !== undefined || event.done === event.total) return true
-    const at = now()
-    if (at - (lastBytesAtMs.get(event.id) ?? -Infinity) < bytesEveryMs) return false
-    lastBytesAtMs.set(event.id, at)
+    const nowMs = now()
+    if (nowMs - (lastBytesAtMs.get(event.id) ?? -Infinity) < bytesEveryMs) return false
+    lastBytesAtMs.set(event.id, nowMs)
     return true
   }
 
   return {
     emit: (event) => {
-      if (isNews(event)) write(jsonLine(event, new Date(now())))
+      if (isDue(event)) write(jsonLine(event, new Date(now())))
     },
     aside: (work) => work(),
     close: () => Promise.resolve(),

@@ -16,7 +16,7 @@ export function namesText(keys: readonly string[]): string {
     .toSorted(([, a], [, b]) => b.length - a.length)
     .slice(0, maxPrefixes)
   const named = locks.slice(0, maxNames)
-  const rest = largest.reduce((left, [, group]) => left - group.length, keys.length - named.length)
+  const rest = largest.reduce((remaining, [, group]) => remaining - group.length, keys.length - named.length)
   const counts = largest.map(([prefix, group]) => `${countText(group.length, 'key')} in ${keyText(prefix)}`)
   return [...named.map(keyText), ...counts, ...(rest > 0 ? [countText(rest, 'other key')] : [])].join(', ')
 }

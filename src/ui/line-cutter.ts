@@ -12,27 +12,27 @@ const longestLine = 16 * 1024
 /** A line ends at `\n`, `\r\n` or `\r`, which progress bars print to rewrite their line. Very long lines are split. */
 export function lineCutter(): LineCutter {
   const decoder = new StringDecoder('utf8')
-  let begun = ''
+  let partialLine = ''
   let afterReturn = false
 
-  function cut(text: string): string[] {
+  function splitLines(text: string): string[] {
     const from = afterReturn && text.startsWith('\n') ? text.slice(1) : text
     if (text !== '') afterReturn = text.endsWith('\r')
-    const lines = (begun + from).split(/\r\n|\n|\r/)
-    begun = lines.pop() ?? ''
+    const lines = (partialLine + from).split(/\r\n|\n|\r/)
+    partialLine = lines.pop() ?? ''
     const pieces = lines.flatMap((line) => (line.length > longestLine ? inPieces(line) : line))
-    if (begun.length <= longestLine) return pieces
-    const more = inPieces(begun)
-    begun = more.pop() ?? ''
+    if (partialLine.length <= longestLine) return pieces
+    const more = inPieces(partialLine)
+    partialLine = more.pop() ?? ''
     return [...pieces, ...more]
   }
 
   return {
-    add: (bytes) => cut(decoder.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength))),
+    add: (bytes) => splitLines(decoder.write(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength))),
     end() {
-      const lines = cut(decoder.end())
-      const last = begun
-      begun = ''
+      const lines = splitLines(decoder.end())
+      const last = partialLine
+      partialLine = ''
       return last === '' ? lines : [...lines, last]
     },
   }

@@ -3,8 +3,11 @@ import type { RunEvent } from '#engine/events.ts'
 import { adviceLines } from './text.ts'
 import { amountText, countText, durationText } from './units.ts'
 
-/** Whether a run ends with a summary. `command` is empty if the run has failed before it began. */
-export function asksForChanges(command: string): boolean {
+/**
+ * Whether the command may change the cluster, so that its run ends with a summary. `command` is empty if the run has
+ * failed before it began, which gets a summary too.
+ */
+export function endsWithSummary(command: string): boolean {
   return command === '' || commandTraits(command).kind !== 'reads'
 }
 

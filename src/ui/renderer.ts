@@ -1,5 +1,5 @@
 import type { Emit, RunEvent } from '#engine/events.ts'
-import { colorsOf, type Environment } from './colors.ts'
+import { loadColorsFor, type Environment } from './colors.ts'
 import { jsonRenderer } from './json.ts'
 
 export interface Renderer {
@@ -30,7 +30,7 @@ export function chooseRenderer(requested: {
 export async function openRenderer(name: RendererName, verbose = false): Promise<Renderer> {
   const { stdout, stderr } = process
   if (name === 'json') return jsonRenderer((line) => stdout.write(line))
-  const colors = await colorsOf('stderr')
+  const colors = await loadColorsFor('stderr')
   if (name === 'plain')
     return (await import('./plain.ts')).plainRenderer((line) => stderr.write(line), { colors, verbose })
   return (await import('./terminal/renderer.ts')).terminalRenderer({ stream: stderr, other: stdout, colors })
@@ -43,12 +43,13 @@ export function silentUntilChange(emit: Emit): Emit {
     if (held === undefined) return emit(event)
     if (event.type === 'progress') return
     held.push(event)
-    const isReason =
+    // A `wave` is a batch of changes on the hosts.
+    const endsSilence =
       event.type === 'wave' ||
       event.type === 'task-begin' ||
       event.type === 'error' ||
       (event.type === 'run-end' && event.exitCode !== 0)
-    if (!isReason) return
+    if (!endsSilence) return
     for (const each of held) emit(each)
     held = undefined
   }

@@ -16,7 +16,9 @@ export interface RunLog {
   problem(): string | undefined
 }
 
-/** The limit holds for each series, so that a frequent cron job cannot push out the log of a failed upgrade. */
+/**
+ * The number of logs to keep of each series, so that a frequent cron job cannot push out the log of a failed upgrade.
+ */
 const keptLogs = 50
 
 /**
@@ -28,12 +30,13 @@ export function openRunLog(run: { command: string; cluster: string; env: Environ
   const date = (run.now ?? new Date()).toISOString().replaceAll(':', '')
   const name = `${inFileName(run.command)}-${inFileName(run.cluster)}`
   const pathIn = (series: string): string => join(folder, `${date}-${series}`)
-  const [reading, changing] = [`${name}.jsonl`, `${name}.changes.jsonl`]
-  let path = pathIn(reading)
+  const readOnlySeries = `${name}.jsonl`
+  const changesSeries = `${name}.changes.jsonl`
+  let path = pathIn(readOnlySeries)
   let file: number | undefined
   let problem: string | undefined
 
-  function attempt(write: () => void): void {
+  function writeOrGiveUp(write: () => void): void {
     try {
       write()
     } catch (error) {
@@ -42,9 +45,9 @@ export function openRunLog(run: { command: string; cluster: string; env: Environ
     }
   }
 
-  attempt(() => {
+  writeOrGiveUp(() => {
     makeDirectory(folder, 0o700)
-    makeRoom(folder, reading)
+    removeOldLogs(folder, readOnlySeries)
     file = openSync(path, 'a', 0o600)
   })
   return {
@@ -54,13 +57,13 @@ export function openRunLog(run: { command: string; cluster: string; env: Environ
     emit(event) {
       // The progress of uploads has hundreds of events per second and is of no use later.
       if (file === undefined || (event.type === 'progress' && event.state === undefined)) return
-      const open = file
-      attempt(() => {
-        writeSync(open, jsonLine(event, new Date()))
-        if (event.type !== 'change-begin' || path === pathIn(changing)) return
-        makeRoom(folder, changing)
-        renameSync(path, pathIn(changing))
-        path = pathIn(changing)
+      const descriptor = file
+      writeOrGiveUp(() => {
+        writeSync(descriptor, jsonLine(event, new Date()))
+        if (event.type !== 'change-begin' || path === pathIn(changesSeries)) return
+        removeOldLogs(folder, changesSeries)
+        renameSync(path, pathIn(changesSeries))
+        path = pathIn(changesSeries)
       })
     },
     close() {
@@ -77,8 +80,8 @@ function logFolder(env: Environment): string {
   return join(home, 'etcd-deploy', 'runs')
 }
 
-/** The names begin with the date, so they sort by time. */
-function makeRoom(folder: string, series: string): void {
+/** Leaves room for one new log. The names begin with the date, so they sort by time. */
+function removeOldLogs(folder: string, series: string): void {
   const logs = readdirSync(folder)
     .filter((name) => /^[\dT.-]+Z-(.*)/.exec(name)?.[1] === series)
     .toSorted()

@@ -8,6 +8,7 @@ export interface Screen {
   close(): void
 }
 
+// Switch to the terminal's alternate screen and hide the cursor, and undo both.
 const enter = '\u001b[?1049h\u001b[?25l'
 const leave = '\u001b[?25h\u001b[?1049l'
 

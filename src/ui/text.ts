@@ -16,7 +16,10 @@ export function clean(text: string): string {
   )
 }
 
-/** Takes linear time for any input. Node's own function needs seconds for 64 KiB of incomplete escape sequences. */
+/**
+ * Removes string sequences (such as OSC), control sequences (CSI) and short escapes, in linear time for any input.
+ * Node's own function needs seconds for 64 KiB of incomplete escape sequences.
+ */
 function withoutEscapes(text: string): string {
   return text.replace(
     // oxlint-disable-next-line no-control-regex
@@ -27,21 +30,21 @@ function withoutEscapes(text: string): string {
 
 /** Like `clean`, but on one line of at most `max` columns. */
 export function cleanLine(text: string, max = 500): string {
-  // A regular expression for the spaces around line breaks needs quadratic time.
+  // Split and trim, as a regular expression for the spaces around line breaks would need quadratic time.
   const lines = clean(text)
     .split('\n')
     .map((line) => line.trim())
-  return cut(lines.filter((line) => line !== '').join(' '), max)
+  return truncate(lines.filter((line) => line !== '').join(' '), max)
 }
 
-/** A warning or note must be read to its end, so only a flood from a host is cut. */
+/** Like `cleanLine`, for a warning or note. These must be read to their end, so the limit is much higher. */
 export function remarkLine(text: string): string {
   return cleanLine(text, 5000)
 }
 
 /**
- * Advice contains commands that users paste, so its lines are never joined, wrapped or cut. A carriage return in a
- * host's text does not begin a new line.
+ * Cleans the steps that a message advises. They contain commands that users paste, so lines are never joined, wrapped
+ * or cut. A carriage return in a host's text does not begin a new line.
  */
 export function adviceLines(next: readonly string[]): string[] {
   return next.flatMap((step) => clean(step.replaceAll('\r', '')).split('\n'))
@@ -50,7 +53,7 @@ export function adviceLines(next: readonly string[]): string[] {
 /** Returns the last lines, which are usually the most useful ones of a host's output. */
 export function lastLines(text: string, count: number): string[] {
   const lines = clean(text).trimEnd().split('\n')
-  const shown = lines.slice(-count).map((line) => cut(line, 500))
+  const shown = lines.slice(-count).map((line) => truncate(line, 500))
   return lines.length > count ? [`… ${lines.length - count} earlier lines`, ...shown] : shown
 }
 
@@ -61,7 +64,7 @@ export function widthOf(text: string): number {
   return width
 }
 
-export function cut(text: string, max: number): string {
+export function truncate(text: string, max: number): string {
   if (text.length <= max && widthOf(text) <= max) return text
   let width = 0
   let kept = ''
@@ -73,7 +76,10 @@ export function cut(text: string, max: number): string {
   return max < 1 ? '' : `${kept.trimEnd()}…`
 }
 
-/** Breaks lines between words. Splits a word that is longer than a line after its commas, as in a list of URLs. */
+/**
+ * Breaks lines between words. Splits a word that is longer than a line after its commas, as in a list of URLs. The
+ * package wrap-ansi is avoided because it is slow to load: see `columnsOf`.
+ */
 export function wrap(text: string, width: number): string[] {
   const lines: string[] = []
   let line = ''
@@ -93,11 +99,12 @@ export function pad(text: string, width: number, align: 'left' | 'right' = 'left
   return align === 'left' ? text + space : space + text
 }
 
-const noColumn = /^[\p{Mn}\p{Me}\p{Cf}]$/u
+const zeroWidth = /^[\p{Mn}\p{Me}\p{Cf}]$/u
 
-/** The package string-width also joins sequences of emoji, but its tables would add 100 ms to every command. */
+/** The package string-width is avoided: loading it takes 40 ms, and the fastest commands take 150 ms in all. */
 function columnsOf(character: string): number {
+  // All characters before the first combining mark take one column.
   if (character < '\u0300') return 1
-  if (noColumn.test(character)) return 0
+  if (zeroWidth.test(character)) return 0
   return eastAsianWidth(character.codePointAt(0) ?? 0)
 }

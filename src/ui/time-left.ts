@@ -9,7 +9,10 @@ interface Amount {
   total?: number | undefined
 }
 
-/** A step can have several parts, which are counted one after the other. Each has its own speed. */
+/**
+ * Returns the start from which to measure the speed. A step can count several parts one after the other, so the start
+ * is reset when the total changes or the count falls.
+ */
 export function sinceOf(before: (Since & Amount) | undefined, { done, total }: Amount, nowMs: number): Since {
   const isSamePart =
     before !== undefined &&
@@ -20,12 +23,15 @@ export function sinceOf(before: (Since & Amount) | undefined, { done, total }: A
 }
 
 /** Returns undefined if the time is unknown, or less than a second. */
-export function msLeft({ done, total, sinceMs, sinceDone }: Since & Amount, nowMs: number): number | undefined {
+export function estimatedMsLeft(
+  { done, total, sinceMs, sinceDone }: Since & Amount,
+  nowMs: number,
+): number | undefined {
   const elapsedMs = nowMs - sinceMs
   // The speed in the first half second is not reliable.
   if (done === undefined || total === undefined || elapsedMs < 500 || done <= sinceDone) return undefined
   // Work may begin with a few bytes and a pause, which would predict hours.
   if (done - sinceDone < total / 1000 && elapsedMs < 30_000) return undefined
-  const left = ((total - done) / (done - sinceDone)) * elapsedMs
-  return left < 1000 ? undefined : left
+  const remainingMs = ((total - done) / (done - sinceDone)) * elapsedMs
+  return remainingMs < 1000 ? undefined : remainingMs
 }

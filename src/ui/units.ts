@@ -8,6 +8,7 @@ export function bytesText(bytes: number): string {
 
 /** Formats a duration like `0.8 s`, `42 s`, `3 min 5 s` or `2 h 4 min`. */
 export function durationText(durationMs: number): string {
+  // From 9950 ms on, one decimal would round to `10.0 s`.
   if (durationMs < 9950) return `${(durationMs / 1000).toFixed(1)} s`
   const seconds = Math.round(durationMs / 1000)
   if (seconds < 60) return `${seconds} s`
@@ -34,8 +35,8 @@ export function shortTimeText(seconds: number): string {
 
 /** Formats the time until the first of these certificates expires, for a table. All times are in RFC 3339. */
 export function validityText(notAfter: readonly string[], now: string): string {
-  const leftMs = Math.min(...notAfter.map((time) => Date.parse(time))) - Date.parse(now)
-  return leftMs < 0 ? 'expired' : shortTimeText(leftMs / 1000)
+  const remainingMs = Math.min(...notAfter.map((time) => Date.parse(time))) - Date.parse(now)
+  return remainingMs < 0 ? 'expired' : shortTimeText(remainingMs / 1000)
 }
 
 /** Completes a sentence about a certificate. Within a day of its end, the date alone would say too little. */
@@ -53,10 +54,10 @@ export function secondsText(durationMs: number): string {
 /** Formats progress like `12.3 of 61.0 MiB`. */
 export function amountText(done: number, total: number | undefined): string {
   if (total === undefined) return bytesText(done)
-  const whole = bytesText(total)
+  const totalText = bytesText(total)
   const part = bytesText(done)
-  const unit = whole.split(' ')[1] ?? ''
-  return part.endsWith(` ${unit}`) ? `${part.slice(0, -unit.length - 1)} of ${whole}` : `${part} of ${whole}`
+  const unit = totalText.split(' ')[1] ?? ''
+  return part.endsWith(` ${unit}`) ? `${part.slice(0, -unit.length - 1)} of ${totalText}` : `${part} of ${totalText}`
 }
 
 export function countText(count: number, one: string): string {

@@ -34,8 +34,8 @@ export function blocksOf(page: string): Block[] {
 
 /** Returns code inside sentences, with line ends replaced by spaces, and `\|` in tables by `|`. */
 export function inlineCode(page: string): Placed[] {
-  const found = [...proseOf(page).matchAll(/`([^`]+)`/g)]
-  return found.map(({ index, input, 1: text = '' }) => ({
+  const matches = [...proseOf(page).matchAll(/`([^`]+)`/g)]
+  return matches.map(({ index, input, 1: text = '' }) => ({
     page,
     line: lineAt(input, index),
     text: text.replaceAll(/\s*\n\s*/g, ' ').replaceAll('\\|', '|'),
@@ -44,8 +44,8 @@ export function inlineCode(page: string): Placed[] {
 
 /** `text` is the target of the link. */
 export function linksOf(page: string): Placed[] {
-  const found = [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
-  return found.map(({ index, input, 1: text = '' }) => ({ page, line: lineAt(input, index), text }))
+  const matches = [...proseOf(page).matchAll(/\]\(([^)\s]+)\)/g)]
+  return matches.map(({ index, input, 1: text = '' }) => ({ page, line: lineAt(input, index), text }))
 }
 
 /** Returns the anchors that GitHub creates for headings. */

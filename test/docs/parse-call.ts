@@ -27,7 +27,7 @@ export function commandNames(): string[] {
   return callable(program('0.0.0', () => {})).map(nameOf)
 }
 
-export function nameOf(command: CommandUnknownOpts): string {
+function nameOf(command: CommandUnknownOpts): string {
   const before = command.parent?.parent ? `${nameOf(command.parent)} ` : ''
   return `${before}${command.name()}`
 }

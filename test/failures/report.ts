@@ -1,6 +1,6 @@
 import type { RunEvent } from '#engine/events.ts'
 import { adviceOf, phraseOf } from '#ui/phrases.ts'
-import { clean, cut } from '#ui/text.ts'
+import { clean, truncate } from '#ui/text.ts'
 import { eventOnLine } from '../instruments/kill-events.ts'
 import type { RecentRun } from '../instruments/recent-runs.ts'
 import { problemText } from '../integration/support/run-events.ts'
@@ -23,10 +23,10 @@ const width = 240
 
 /** Returns facts that help to explain a failure. They are shown below the assertion. */
 export function failureReport({ startedMs, nowMs, runs, journals, command, secrets }: Failure): string {
-  const own = runs.filter((run) => run.startedMs >= startedMs)
+  const runsOfTest = runs.filter((run) => run.startedMs >= startedMs)
   // A test that only checks the result of beforeAll runs no command itself.
-  const shown = own.length > 0 ? own : runs.slice(-1)
-  const title = own.length > 0 ? 'Last etcd-deploy commands' : 'Last etcd-deploy command, before this test'
+  const shown = runsOfTest.length > 0 ? runsOfTest : runs.slice(-1)
+  const title = runsOfTest.length > 0 ? 'Last etcd-deploy commands' : 'Last etcd-deploy command, before this test'
   return [
     ...(shown.length > 0 ? [`${title}:`, ...shown.flatMap((run) => runLines(run, nowMs, secrets)), ''] : []),
     ...journals.flatMap((journal) => journalText(journal, secrets)),
@@ -81,5 +81,5 @@ function lastOf(lines: string[], count: number): string[] {
   return lines
     .filter((line) => line.trim() !== '')
     .slice(-count)
-    .map((line) => cut(clean(line), width))
+    .map((line) => truncate(clean(line), width))
 }

@@ -44,12 +44,12 @@ export function electionsDue(down: readonly string[], leader: string): number {
 }
 
 async function leadershipNow(): Promise<{ leader: string; term: number }> {
-  let now = { leader: '', term: 0 }
+  let current = { leader: '', term: 0 }
   let attempts = 0
   await untilHealthy(async () => {
     // A killed run may have left a host without its member or its etcdctl.
-    now = await leadership(hosts[attempts++ % hosts.length] ?? 'node1', { waitS: 1 })
+    current = await leadership(hosts[attempts++ % hosts.length] ?? 'node1', { waitS: 1 })
     return true
   })
-  return now
+  return current
 }

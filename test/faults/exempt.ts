@@ -1,6 +1,5 @@
 /** Commands that write something and still need no test with faults, and the reason for each. */
 export const exempt: Readonly<Record<string, string>> = {
-  monitoring: 'it works in pki/ alone, as certs issue does, and writes files elsewhere',
   maintain: 'it runs the stages of rotate-certs and space --reclaim, which are killed under their own names',
   'auth disable': 'it sends one request, which etcd applies whole or not at all',
   'auth rotate-key': 'it writes one file in pki/, and then runs the same stage as auth enable',

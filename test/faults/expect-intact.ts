@@ -1,13 +1,14 @@
 import { expect } from 'vitest'
 
-import { difference, lockIsFree, temporaryIn } from '../integration/kill/leftovers.ts'
+import { difference, lockIsFree, listTemporaryFiles } from '../integration/kill/leftovers.ts'
 import { summaryOf, eventText } from '../integration/support/run-events.ts'
-import { storeOf } from '../integration/support/store.ts'
+import { openSiteStore } from '../integration/support/store.ts'
 import { hostOutput } from '../lab/lab.ts'
 import { archivedData, type FaultCluster } from './fault-cluster.ts'
 
 const locks = '/run/etcd-deploy'
 const tokenKey = '/etc/etcd/tls/token.key -rw------- etcd:etcd'
+const revocationRecord = /^\+ \S+\/revocations\.json -rw------- root:root$/
 
 interface Hash {
   HashKV: { hash: number }
@@ -30,19 +31,20 @@ export async function expectIntact(
   expect(await hostOutput('node1', 'etcdctl alarm list'), at).toBe('')
   const hashes = JSON.parse(await hostOutput('node1', 'etcdctl endpoint hashkv --cluster -w json')) as Hash[]
   expect(new Set(hashes.map(({ HashKV: { hash } }) => hash)).size, `${at}: ${JSON.stringify(hashes)}`).toBe(1)
-  for (const { host, expected, now } of await cluster.files()) {
-    const isWithoutLocks = hasBooted && !now.includes(locks)
+  for (const { host, expected, now: actual } of await cluster.files()) {
+    const isWithoutLocks = hasBooted && !actual.includes(locks)
     if (!isWithoutLocks) expect(await lockIsFree(host), `${at}: the lock of ${host}`).toBe(true)
-    const other = difference(expected, now).filter(
+    const other = difference(expected, actual).filter(
       (line) =>
         !(line.startsWith('+ ') && archivedData.test(line.slice(2))) &&
         !(cluster.site.inventory.auth !== undefined && line === `+ ${tokenKey}`) &&
+        !revocationRecord.test(line) &&
         !(isWithoutLocks && line.startsWith(`- ${locks}`)),
     )
     expect(other, `${at}: what is on ${host}: ${other.join('; ')}`).toEqual([])
   }
-  expect(temporaryIn(cluster.site.folder), at).toEqual([])
-  expect((await storeOf(cluster.site)).records.formed?.clusterId, `${at}: pki/ remembers the cluster`).toMatch(
+  expect(listTemporaryFiles(cluster.site.folder), at).toEqual([])
+  expect((await openSiteStore(cluster.site)).records.formed?.clusterId, `${at}: pki/ remembers the cluster`).toMatch(
     /^[0-9a-f]+$/,
   )
 }

@@ -13,7 +13,8 @@ export function expectTidyEnd(interrupted: Run, n: number): void {
   // `certs revoke` prints its change of pki/ before it contacts the hosts.
   expect(interrupted.stderr.replace(/^revoked: .*\n/, '')).toBe('')
   expect(eventsOf(interrupted, 'run-end')).toMatchObject([{ exitCode: 130 }])
-  const [struck, end] = [nthEvent(n)(interrupted.stdout), eventsOf(interrupted, 'run-end')[0]]
+  const struck = nthEvent(n)(interrupted.stdout)
+  const end = eventsOf(interrupted, 'run-end')[0]
   expect(msOf(end) - msOf(struck)).toBeLessThan(30_000)
 }
 

@@ -2,14 +2,14 @@ import { tmpdir } from 'node:os'
 
 import type { Clients } from '../instruments/recorder.ts'
 import { listFiles } from '../integration/kill/leftovers.ts'
-import { clientsAt } from '../integration/support/cluster.ts'
+import { loadClientsAt } from '../integration/support/cluster.ts'
 import { expectDone } from '../integration/support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../integration/support/site.ts'
 import { setAddresses } from '../lab/addresses.ts'
 import { createDisk } from '../lab/disks.ts'
 import { labHost, labReset, type NodeName } from '../lab/lab.ts'
 import { controllerDisk } from '../lab/power.ts'
-import { newestRelease } from '../lab/releases/prepare.ts'
+import { newestAvailableRelease } from '../lab/releases/prepare.ts'
 import type { Operation } from './operation.ts'
 
 export const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -62,7 +62,7 @@ export class FaultCluster {
     )
     // Some operations change the addresses in this way. With the same files on all hosts, the lists can be compared.
     await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address])))
-    const { version } = await newestRelease()
+    const { version } = await newestAvailableRelease()
     const parent = this.#isOnDisks ? await createDisk(controllerDisk) : tmpdir()
     this.#site = await newSite({ nodes: hosts, version, parent, ...options })
   }
@@ -75,12 +75,16 @@ export class FaultCluster {
 
   /** Returns clients for all members, or without one that is down for a while. */
   clients(without?: NodeName): Promise<Clients> {
-    const places = Object.entries(this.site.inventory.nodes).map(([name, { address }]) => [name, address])
-    return clientsAt(this.site, { ...Object.fromEntries(places), ...(without && { [without]: undefined }) })
+    const addresses = Object.entries(this.site.inventory.nodes).map(([name, { address }]) => [name, address])
+    return loadClientsAt(this.site, { ...Object.fromEntries(addresses), ...(without && { [without]: undefined }) })
   }
 
   async files(): Promise<{ host: NodeName; expected: string; now: string }[]> {
-    const now = await Promise.all(hosts.map(listFiles))
-    return hosts.map((host, index) => ({ host, expected: this.#expectedFiles?.[index] ?? '', now: now[index] ?? '' }))
+    const listings = await Promise.all(hosts.map(listFiles))
+    return hosts.map((host, index) => ({
+      host,
+      expected: this.#expectedFiles?.[index] ?? '',
+      now: listings[index] ?? '',
+    }))
   }
 }

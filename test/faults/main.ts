@@ -115,9 +115,10 @@ function trialsToRun(
   idOf: (trial: Trial) => string,
   { shard, minutes }: { shard: Shard | undefined; minutes: number },
 ): Trial[] {
-  const [all, results] = [trials.map((trial) => ({ id: idOf(trial), trial })), readResults()]
-  const own = shard === undefined ? all : inShard(all, committedResults(), shard)
-  const ordered = minutes === Infinity ? own : byPriority(own, results)
+  const all = trials.map((trial) => ({ id: idOf(trial), trial }))
+  const results = readResults()
+  const shardTrials = shard === undefined ? all : inShard(all, committedResults(), shard)
+  const ordered = minutes === Infinity ? shardTrials : byPriority(shardTrials, results)
   return ordered.map(({ trial }) => trial)
 }
 

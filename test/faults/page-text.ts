@@ -3,7 +3,8 @@ import { notRun, type Outcome } from './run-trials.ts'
 /** `about` names the commit, the release of etcd and the machine. */
 export function pageText(outcomes: readonly Outcome[], about: readonly string[]): string {
   const failed = outcomes.filter(({ failure }) => failure !== undefined).length
-  const [chains, others] = [outcomes.filter(isChain), outcomes.filter((each) => !isChain(each))]
+  const chains = outcomes.filter(isChain)
+  const others = outcomes.filter((each) => !isChain(each))
   const kills = chains.reduce((total, { hits }) => total + hits, 0)
   const summary = [
     `Killed: ${listOf(chains.map(({ trial }) => `\`${trial.operation.replace(/:.*/, '')}\``))}`,

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { machineLines } from '../gate/where-run.ts'
 import { run } from '../lab/process.ts'
-import { newestRelease } from '../lab/releases/prepare.ts'
+import { newestAvailableRelease } from '../lab/releases/prepare.ts'
 import { readResults } from '../results/record.ts'
 import { pageText } from './page-text.ts'
 import type { Outcome } from './run-trials.ts'
@@ -15,7 +15,7 @@ const page = 'docs/faults.md'
 export async function writePage(outcomes: readonly Outcome[]): Promise<void> {
   const about = [
     `etcd-deploy at ${commitsOf(outcomes)}`,
-    `etcd ${(await newestRelease()).version}`,
+    `etcd ${(await newestAvailableRelease()).version}`,
     ...(await machineLines()),
   ]
   writeFileSync(join(root, page), pageText(outcomes, about))
@@ -29,6 +29,6 @@ function commitsOf(outcomes: readonly Outcome[]): string {
   const entries = outcomes.flatMap(({ trial }) => results[trialId(trial)] ?? [])
   const oldestFirst = entries.toSorted((a, b) => a.at.localeCompare(b.at))
   return [...Map.groupBy(oldestFirst, ({ commit }) => commit)]
-    .map(([commit, own]) => `\`${commit}\` (${own.length} trials)`)
+    .map(([commit, commitResults]) => `\`${commit}\` (${commitResults.length} trials)`)
     .join(', ')
 }

@@ -75,8 +75,8 @@ export function usualTrials(operations: readonly Operation[]): Trial[] {
 export function releaseTrials(operation: string, events: number, seed: string): Trial[] {
   const random = seededRandom(Buffer.from(`${seed} ${operation}`).reduce((sum, byte) => Math.imul(sum, 31) + byte, 0))
   const drawn = (count: number): number => Math.floor(random() * count)
-  const left = faultNames.filter((fault) => fault !== 'kill' && !cutsPower(fault))
-  return left.splice(drawn(left.length), 1).map((fault) => ({ operation, fault, event: 1 + drawn(events) }))
+  const candidates = faultNames.filter((fault) => fault !== 'kill' && !cutsPower(fault))
+  return candidates.splice(drawn(candidates.length), 1).map((fault) => ({ operation, fault, event: 1 + drawn(events) }))
 }
 
 export function trialName({ operation, fault, event }: Trial): string {

@@ -1,12 +1,12 @@
 import type { NodeName } from '../lab/lab.ts'
 
 /** Sets up a cluster on the lab's hosts like another tool or a guide, without etcd-deploy. */
-export interface FoundKind {
+export interface UnmanagedKind {
   /** The hosts must be new. Returns when all members answer. */
-  build(hosts: readonly NodeName[]): Promise<FoundCluster>
+  build(hosts: readonly NodeName[]): Promise<UnmanagedCluster>
 }
 
-export interface FoundCluster {
+export interface UnmanagedCluster {
   /** The client URLs, for clients on the controller. */
   endpoints: readonly string[]
   /** Paths on the controller. The cluster accepts this client certificate. */

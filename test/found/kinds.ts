@@ -1,4 +1,4 @@
-import type { FoundKind } from './found.ts'
+import type { UnmanagedKind } from './found.ts'
 import { cfssl } from './kinds/cfssl.ts'
 import { debian } from './kinds/debian.ts'
 import { apisix, dockerRun } from './kinds/docker-run.ts'
@@ -15,7 +15,7 @@ import { discovery, staticAndDiscovery } from './kinds/static-and-discovery.ts'
 import { usrLocalEtcd } from './kinds/usr-local-etcd.ts'
 
 /** Clusters that others have set up, by name. */
-export const kinds: Readonly<Record<string, FoundKind>> = {
+export const kinds: Readonly<Record<string, UnmanagedKind>> = {
   guide: guide(),
   'guide-http': guide({ certificates: 'none' }),
   'guide-shared-certificate': guide({ certificates: 'shared' }),

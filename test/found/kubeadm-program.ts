@@ -12,14 +12,14 @@ export const version = '1.34.3'
  * Builds kubeadm from the Go module of Kubernetes, which takes several minutes the first time. Returns its path in the lab's cache.
  */
 export async function kubeadmProgram(): Promise<string> {
-  const place = join(cache, 'kubeadm', version)
-  const program = join(place, 'kubeadm')
+  const directory = join(cache, 'kubeadm', version)
+  const program = join(directory, 'kubeadm')
   if (existsSync(program)) return program
   await mkdir(join(cache, 'kubeadm'), { recursive: true })
   const folder = await mkdtemp(join(cache, 'kubeadm', '.build-'))
   try {
     await build(folder)
-    await mkdir(place, { recursive: true })
+    await mkdir(directory, { recursive: true })
     await rename(join(folder, 'kubeadm'), program)
     return program
   } finally {

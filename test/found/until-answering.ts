@@ -3,10 +3,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { etcdApi } from '../instruments/etcd-api.ts'
 import { LabError } from '../lab/process.ts'
-import type { FoundCluster } from './found.ts'
+import type { UnmanagedCluster } from './found.ts'
 
 /** Waits until each member answers a linearizable read, which needs a leader. */
-export async function untilAnswering({ endpoints, tls }: FoundCluster, timeoutMs = 60_000): Promise<void> {
+export async function untilAnswering({ endpoints, tls }: UnmanagedCluster, timeoutMs = 60_000): Promise<void> {
   const identity = tls && {
     ca: readFileSync(tls.ca, 'utf8'),
     cert: readFileSync(tls.cert, 'utf8'),

@@ -12,7 +12,7 @@ process.chdir(root)
 const changed = (await changedFiles()).filter((path) => existsSync(path))
 const code = changed.filter((path) => /\.(ts|mjs|js)$/.test(path))
 const scripts = changed.some((path) => path.endsWith('.sh')) ? shellScripts(changed) : []
-const tests = [...new Set(code.flatMap(testsOf))]
+const tests = [...new Set(code.flatMap(findTests))]
 // A change can break the types in other files. The cache makes the check of unchanged files fast.
 const types = ['--noEmit', '--incremental', '--tsBuildInfoFile', 'node_modules/.cache/check.tsbuildinfo']
 
@@ -39,7 +39,7 @@ async function changedFiles(): Promise<string[]> {
 }
 
 /** Returns the tests of a source file, which have the same path in test/unit and test/programs. */
-function testsOf(path: string): string[] {
+function findTests(path: string): string[] {
   const tests = ['test/unit/', 'test/programs/'].map((tier) =>
     path.replace(/^src\//, tier).replace(/\.ts$/, '.test.ts'),
   )

@@ -25,7 +25,8 @@ export async function runLabFiles(
   const interrupt = (): void => interrupted.abort()
   const endAfter = (extraMs: number): AbortSignal =>
     untilMs === undefined ? interrupted.signal : AbortSignal.any([interrupted.signal, timeoutAt(untilMs + extraMs)])
-  const [timeIsUp, lastChance] = [endAfter(0), endAfter(repetitionMs)]
+  const timeIsUp = endAfter(0)
+  const lastChance = endAfter(repetitionMs)
 
   const run = async (file: string, lab: number, isRepetition: boolean): Promise<FileResult | undefined> => {
     const signal = isRepetition ? lastChance : timeIsUp

@@ -45,10 +45,11 @@ export class Labs {
   /** Starts the hosts. Returns the reason if the tests cannot use them. */
   async start(): Promise<string | undefined> {
     this.#hadEngine = await engineAnswers()
-    for (const lab of this.numbers) this.#hostsBefore.set(lab, this.#hadEngine ? [...(await hostsOf(lab)).keys()] : [])
+    for (const lab of this.numbers)
+      this.#hostsBefore.set(lab, this.#hadEngine ? [...(await readLabHosts(lab)).keys()] : [])
     await this.useSuite(defaultSuite)
     // For example, the tests may run in a container that only has the socket of the engine.
-    const addresses = [...(await hostsOf(this.numbers[0] ?? 1)).values()]
+    const addresses = [...(await readLabHosts(this.numbers[0] ?? 1)).values()]
     const answered = await Promise.all(addresses.map(answers))
     return answered.includes(true) ? undefined : 'this machine has no route to the addresses of containers'
   }
@@ -94,7 +95,7 @@ function inotifyProblem(hosts: number): string | undefined {
 }
 
 /** Returns the existing hosts with their addresses. */
-async function hostsOf(lab: number): Promise<Map<string, string>> {
+async function readLabHosts(lab: number): Promise<Map<string, string>> {
   const rows = (await labCommand(lab, ['status'])).split('\n').map((line) => line.split(/ +/))
   return new Map(rows.flatMap(([name = '', , , address = '']) => (isHostName(name) ? [[name, address]] : [])))
 }

@@ -71,7 +71,8 @@ function optionsOrExit(): Options {
 
 async function runPart(part: Part, work: () => Promise<unknown>): Promise<void> {
   if (!parts.includes(part) || isLeftOut(partId(part))) return
-  const [first, begunMs] = [summary.stages.length, Date.now()]
+  const first = summary.stages.length
+  const begunMs = Date.now()
   await work()
   // A share of the simulation is no result of the whole.
   if (part === 'programs' && shard !== undefined) return

@@ -11,12 +11,12 @@ import { foldersOfNested } from './shell-scripts.ts'
  * available.
  */
 export async function shellcheck(scripts: readonly string[]): Promise<Ran | { reason: string }> {
-  const found = await findProgram()
-  if ('reason' in found) return found
+  const lookup = await findProgram()
+  if ('reason' in lookup) return lookup
   // shellcheck looks for a file that a sourced file sources only beside the first script.
   const path = ['SCRIPTDIR', ...foldersOfNested(scripts)].join(':')
   const args = ['--check-sourced', '--format=gcc', `--source-path=${path}`, ...scripts]
-  const ended = await run(found.program, args, { env: found.env })
+  const ended = await run(lookup.program, args, { env: lookup.env })
   return { ...ended, stdout: onceEach(ended.stdout) }
 }
 

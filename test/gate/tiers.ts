@@ -1,12 +1,13 @@
 import { globSync, readFileSync } from 'node:fs'
 
 import { importsIn, type Import } from '../imports/read.ts'
+import { labRelease, usualRelease } from '../lab/releases/versions.ts'
 import type { Test } from '../results/record.ts'
 import { runsAlone } from './schedule.ts'
 import { hashOfFiles } from './where-run.ts'
 
 /** `npm test` runs this file, which uses each command once. It needs only these hosts and releases. */
-export const everyCommand = { file: pathOf('matrix/brief'), hosts: 3, releases: ['3.6.18', '3.7.5'] }
+export const everyCommand = { file: pathOf('matrix/brief'), hosts: 3, releases: [usualRelease, labRelease['3.7']] }
 
 export interface LabTest extends Test {
   file: string

@@ -9,13 +9,13 @@ import { run } from '../lab/process.ts'
 const repository = join(import.meta.dirname, '../..')
 
 /** Returns the tested commit, with `-dirty` if other files than the record of results differ from it. */
-export async function commitNow(): Promise<string> {
-  const changed = await outputOf('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.jsonl'])
+export async function readTestedCommit(): Promise<string> {
+  const changed = await readOutput('git', ['status', '--porcelain', '--', ':(top,exclude)test/results/latest.jsonl'])
   return `${await headCommit()}${changed === '' ? '' : '-dirty'}`
 }
 
 export function headCommit(): Promise<string> {
-  return outputOf('git', ['rev-parse', '--short=8', 'HEAD'])
+  return readOutput('git', ['rev-parse', '--short=8', 'HEAD'])
 }
 
 const sourcePaths = [
@@ -29,10 +29,10 @@ const sourcePaths = [
   'tsconfig.build.json',
 ]
 
-/** Lists the commits that have changed the product since one of `commitNow`. */
+/** Lists the commits that have changed the product since one of `readTestedCommit`. */
 export async function sourceChangesSince(commit: string): Promise<string[]> {
   const range = `${commit.replace('-dirty', '')}..`
-  const log = await outputOf('git', ['-C', repository, 'log', '--format=%h %s', range, '--', ...sourcePaths])
+  const log = await readOutput('git', ['-C', repository, 'log', '--format=%h %s', range, '--', ...sourcePaths])
   return (log || 'uncommitted changes').split('\n')
 }
 
@@ -61,12 +61,12 @@ export async function isPackaged(): Promise<boolean> {
 /** Describes the machine for generated pages. */
 export async function machineLines(): Promise<string[]> {
   return [
-    `Node ${process.versions.node}, Docker ${await outputOf('docker', ['version', '-f', '{{.Server.Version}}'])}`,
+    `Node ${process.versions.node}, Docker ${await readOutput('docker', ['version', '-f', '{{.Server.Version}}'])}`,
     `Linux ${release()}, ${cpus().length} processors, ${Math.round(totalmem() / 2 ** 30)} GiB`,
   ]
 }
 
-async function outputOf(program: string, args: string[]): Promise<string> {
+async function readOutput(program: string, args: string[]): Promise<string> {
   const { code, stdout } = await run(program, args)
   return code === 0 ? stdout.trim() : 'unknown'
 }

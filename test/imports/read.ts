@@ -30,15 +30,15 @@ export function readImports(root: string): Import[] {
 
 /** Leaves out an `import()` whose path is computed: those load the files of users. */
 export function importsIn(file: string, text: string): Import[] {
-  const found: Import[] = []
+  const imports: Import[] = []
   const options = { sourceType: 'module', createImportExpressions: true, attachComment: false } as const
   traverseFast(parse(text, { ...options, plugins: ['typescript'] }), (node) => {
     const [source, isType = false] = sourceOf(node) ?? []
     const specifier = source && constantText(source)
     if (typeof specifier !== 'string') return
-    found.push({ file, line: node.loc?.start.line ?? 0, specifier, target: targetOf(file, specifier), isType })
+    imports.push({ file, line: node.loc?.start.line ?? 0, specifier, target: targetOf(file, specifier), isType })
   })
-  return found
+  return imports
 }
 
 function sourceOf(node: Node): [source: Node | null | undefined, isType: boolean] | undefined {

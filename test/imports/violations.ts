@@ -10,7 +10,8 @@ export function violations(imports: readonly Import[]): string[] {
     target === undefined || isType ? [] : [[file, target]],
   )
   const betweenFeatures = loads.flatMap(([file, target]): Edge[] => {
-    const [from, to] = [featureOf(file), featureOf(target)]
+    const from = featureOf(file)
+    const to = featureOf(target)
     return from === undefined || to === undefined || from === to ? [] : [[from, to]]
   })
   return [
@@ -24,8 +25,7 @@ export function violations(imports: readonly Import[]): string[] {
 }
 
 function brokenRule({ file, specifier, target, isType }: Import): string | undefined {
-  if (playbookFolders.some((folder) => isIn(file, folder)))
-    return specifier === 'etcd-deploy' ? undefined : 'a playbook imports only etcd-deploy'
+  if (playbookFolders.some((folder) => isIn(file, folder))) return brokenPlaybookRule(file, specifier)
   const name = file.split('/')[1] ?? ''
   const layer = layers[name]
   if (layer === undefined) return `src/${name} has no row in test/imports/rules.ts`
@@ -36,13 +36,21 @@ function brokenRule({ file, specifier, target, isType }: Import): string | undef
   }
   const isAmong = (...paths: readonly string[]): boolean => paths.some((path) => isIn(target, posix.join('src', path)))
   if (isAmong(opensState) && name !== 'state' && !isType) return 'only src/state opens stored state: use session.state'
-  const [from, to] = [featureOf(file), featureOf(target)]
+  const from = featureOf(file)
+  const to = featureOf(target)
   if (from !== undefined && isAmong('features') && to !== from)
     return to !== undefined && isAmong(`features/${to}/api.ts`)
       ? undefined
       : "a feature imports another only through that one's api.ts"
   if (isAmong(name, 'base', ...imports) || (isType && isAmong(...types))) return undefined
   return isAmong(...types) ? `${name} may import only its types` : `${name} may not import it`
+}
+
+/** Users copy up.ts and the examples to places where only the package can be imported. */
+function brokenPlaybookRule(file: string, specifier: string): string | undefined {
+  if (specifier === 'etcd-deploy') return undefined
+  if (file === 'playbooks/up.ts' || isIn(file, 'docs/examples')) return 'users copy it, so it imports only etcd-deploy'
+  return /^#(features|steps)\//.test(specifier) ? undefined : 'a playbook imports only etcd-deploy, features and steps'
 }
 
 function featureOf(file: string): string | undefined {

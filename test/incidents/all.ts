@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { settingsFor } from '../integration/clients/programs.ts'
+import { readSettingsFor } from '../integration/clients/programs.ts'
 import { askApiserver, startApiserver } from '../integration/support/kube-apiserver.ts'
 import { labHost, onHost } from '../lab/lab.ts'
 import type { Incident } from './incident.ts'
@@ -24,7 +24,7 @@ export const incidents: Record<string, Incident> = {
     expected: [],
     cluster: { tls: { clients: { ...clients, apiserver: { cn: 'apiserver', deliver } } } },
     async provoke(scene) {
-      await startApiserver('node4', await settingsFor(scene.site, 'kube-apiserver', '--client', 'apiserver'))
+      await startApiserver('node4', await readSettingsFor(scene.site, 'kube-apiserver', '--client', 'apiserver'))
       scene.atEnd(() => onHost('node4', 'systemctl stop kube-apiserver'))
       for (let tries = 0; (await askApiserver('node4', 'GET', '/readyz')).status !== 200; tries++) {
         if (tries > 120) throw new Error('kube-apiserver has not become ready')

@@ -28,10 +28,10 @@ for (const name of names) {
   if (incident === undefined) throw new Error(`${name} is none of ${Object.keys(incidents).join(', ')}`)
   try {
     const diagnosis = await record(name, incident, await clusterFor(incident))
-    const found = diagnosis.findings.map((each) => [each.code, ...each.hosts].join(' '))
-    const isRight = incident.expected ? isDeepStrictEqual(found.toSorted(), incident.expected) : found.length > 0
+    const findings = diagnosis.findings.map((each) => [each.code, ...each.hosts].join(' '))
+    const isRight = incident.expected ? isDeepStrictEqual(findings.toSorted(), incident.expected) : findings.length > 0
     const verdict = isRight ? (incident.expected ? 'right' : 'noticed') : 'WRONG'
-    console.log(`\n${verdict} ${name}: ${found.join(', ') || 'nothing'} (load ${loadavg()[0]})\n`)
+    console.log(`\n${verdict} ${name}: ${findings.join(', ') || 'nothing'} (load ${loadavg()[0]})\n`)
     console.log(diagnosisText(diagnosis, { colors: noColors }))
     if (!isRight) process.exitCode = 1
   } catch (error) {
@@ -63,7 +63,8 @@ async function clusterFor({ cluster: options }: Incident): Promise<Site> {
 }
 
 async function record(name: string, incident: Incident, site: Site): Promise<DiagnosisJson> {
-  const [scene, background] = [new Scene(site), new Scene(site)]
+  const scene = new Scene(site)
+  const background = new Scene(site)
   try {
     await makeLeader('node1')
     await incident.prepare?.(scene)

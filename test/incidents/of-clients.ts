@@ -7,6 +7,7 @@ import { prefixRange } from '#etcd/kv/model.ts'
 import type { Field } from '#etcd/kv/protobuf.ts'
 import { deleteKeys } from '../integration/keys/client.ts'
 import { hostOutput } from '../lab/lab.ts'
+import { labRelease } from '../lab/releases/versions.ts'
 import type { Incident } from './incident.ts'
 import { makeLeader, put, putBatch, type Scene } from './scene.ts'
 
@@ -91,7 +92,8 @@ export const ofClients: Record<string, Incident> = {
   'slow-watchers': {
     expected: ['watchers node2'],
     async provoke(scene) {
-      const [grpc, kv] = [await scene.grpc('node2'), await scene.kv()]
+      const grpc = await scene.grpc('node2')
+      const kv = await scene.kv()
       const request = watchRequest(prefixRange(Buffer.from('/invoices/')), 0)
       // Each watch takes its first answer, and no further one.
       for (let watch = 0; watch < 20; watch++)
@@ -128,8 +130,8 @@ export const ofClients: Record<string, Incident> = {
       scene.repeat({ workers: 6 }, () => grpc.one({ method: 'Auth/Authenticate', what: 'log in', request }))
     },
   },
-  'huge-reads-3.7': { ...hugeReads(), hasEnded: true, cluster: { version: '3.7.5' } },
-  'streamed-reads-3.7': { ...hugeReads('KV/RangeStream'), cluster: { version: '3.7.5' } },
+  'huge-reads-3.7': { ...hugeReads(), hasEnded: true, cluster: { version: labRelease['3.7'] } },
+  'streamed-reads-3.7': { ...hugeReads('KV/RangeStream'), cluster: { version: labRelease['3.7'] } },
   'large-requests': {
     expected: ['requests-refused node1'],
     async provoke(scene) {
@@ -139,7 +141,7 @@ export const ofClients: Record<string, Incident> = {
   },
   'key-leak': {
     expected: ['key-leak'],
-    cluster: { version: '3.4.23', settings: smallQuota },
+    cluster: { version: labRelease['3.4'], settings: smallQuota },
     prepare: (scene) => fill(scene, 15_000, 1000),
     async provoke(scene) {
       const kv = await scene.kv()
@@ -148,7 +150,7 @@ export const ofClients: Record<string, Incident> = {
   },
   'no-compaction': {
     expected: ['compaction-stopped'],
-    cluster: { version: '3.7.5', settings: smallQuota },
+    cluster: { version: labRelease['3.7'], settings: smallQuota },
     async prepare(scene) {
       const kv = await scene.kv()
       await pLimit(16).map([...Array(5000).keys()], (turn) => put(kv, `/invoices/drafts/${turn % 10}`, 7000))
@@ -156,7 +158,7 @@ export const ofClients: Record<string, Incident> = {
   },
   'free-pages': {
     expected: ['free-pages node1 node2 node3'],
-    cluster: { version: '3.7.5', settings: smallQuota },
+    cluster: { version: labRelease['3.7'], settings: smallQuota },
     async prepare(scene) {
       await fill(scene, 6000, 7000)
       await deleteKeys(await scene.kv(), paid)

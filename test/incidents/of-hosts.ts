@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { filesOf, freezeDisk } from '../lab/disks.ts'
 import { cutPort, healPorts, pauseHost, unpauseHost } from '../lab/faults.ts'
 import { hostOutput, labHost } from '../lab/lab.ts'
+import { labRelease } from '../lab/releases/versions.ts'
 import type { Incident } from './incident.ts'
 import { fill } from './of-clients.ts'
 import { put, type Scene } from './scene.ts'
@@ -138,7 +139,7 @@ export const ofHosts: Record<string, Incident> = {
   'frozen-follower': frozen('node3'),
   'cut-link-3.4': {
     expected: ['network-cut node3'],
-    cluster: { version: '3.4.23' },
+    cluster: { version: labRelease['3.4'] },
     hasEnded: true,
     async provoke(scene) {
       const rule = `INPUT -s ${labHost('node1').address} -j DROP`
@@ -148,7 +149,7 @@ export const ofHosts: Record<string, Incident> = {
   },
   'ended-quota-3.4': {
     expected: ['cpu-starved node1'],
-    cluster: { version: '3.4.23' },
+    cluster: { version: labRelease['3.4'] },
     hasEnded: true,
     async provoke(scene) {
       await scene.limit('node1', '--cpu-period 100000 --cpu-quota 1000', '--cpu-quota -1')
@@ -157,19 +158,19 @@ export const ofHosts: Record<string, Incident> = {
   },
   'stopped-process-3.7': {
     expected: ['host-paused node1'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     hasEnded: true,
     provoke: () => hostOutput('node1', 'systemctl kill -s STOP etcd; sleep 3; systemctl kill -s CONT etcd'),
   },
   'ended-slow-disk-3.7': {
     expected: ['disk-slow node1'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     hasEnded: true,
     provoke: (scene) => scene.throttle('node1', 25).then(() => sleep(15_000)),
   },
   'cpu-quota': {
     expected: ['cpu-starved node2'],
-    cluster: { version: '3.5.37' },
+    cluster: { version: labRelease['3.5'] },
     async provoke(scene) {
       await scene.job('node2', 'transcode', 'while :; do :; done', '--nice 15')
       await scene.limit('node2', '--cpu-period 500000 --cpu-quota 50000', '--cpu-quota -1')

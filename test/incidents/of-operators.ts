@@ -2,8 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { makeLeaf, type LeafKind } from '#pki/leaf.ts'
 import { expectDone } from '../integration/support/run-events.ts'
-import { tarballOf } from '../integration/support/site.ts'
+import { fetchTarball } from '../integration/support/site.ts'
 import { hostOutput, labHost } from '../lab/lab.ts'
+import { labRelease, usualRelease } from '../lab/releases/versions.ts'
 import { leafRequest, sampleCa } from '../unit/pki/samples.ts'
 import type { Incident } from './incident.ts'
 import type { Scene } from './scene.ts'
@@ -30,13 +31,13 @@ export const ofOperators: Record<string, Incident> = {
   restart: { expected: [], provoke: (scene) => run(scene, 'restart --yes') },
   'two-restarts': {
     expected: ['member-stopped node2 node3'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     hasEnded: true,
     provoke: () => Promise.all([hostOutput('node2', packageUpdate), hostOutput('node3', packageUpdate)]),
   },
   'foreign-certificate': {
     expected: ['client-rejected node1'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     async provoke(scene) {
       await hostOutput('node3', await writeForeign('client', '/tmp/report'))
       const get = `etcdctl --endpoints https://${labHost('node1').address}:2379 --insecure-skip-tls-verify --cert /tmp/report.crt --key /tmp/report.key get a`
@@ -50,14 +51,14 @@ export const ofOperators: Record<string, Incident> = {
   },
   'no-descriptors': {
     expected: ['file-limit node2'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     // etcd crashes when it next looks for old files, which it does every 30 s from its start.
     prepare: () => hostOutput('node2', 'systemctl restart etcd'),
     provoke: limitDescriptors,
   },
   'no-descriptors-crash': {
     expected: ['file-limit node2'],
-    cluster: { version: '3.7.5' },
+    cluster: { version: labRelease['3.7'] },
     hasEnded: true,
     provoke: (scene) => limitDescriptors(scene).then(() => sleep(38_000)),
   },
@@ -86,9 +87,9 @@ export const ofOperators: Record<string, Incident> = {
   'ca-rotation': { expected: [], cluster: {}, provoke: (scene) => run(scene, 'rotate-certs --ca --no-pause --yes') },
   upgrade: {
     expected: [],
-    cluster: { version: '3.5.37' },
+    cluster: { version: labRelease['3.5'] },
     async provoke(scene) {
-      scene.site.edit({ version: '3.6.18', binaries: { file: await tarballOf('3.6.18') } })
+      scene.site.edit({ version: usualRelease, binaries: { file: await fetchTarball(usualRelease) } })
       await run(scene, 'upgrade --yes')
     },
   },

@@ -4,6 +4,7 @@ import { damage, writeRightValue } from '../integration/support/damage.ts'
 import { expectDone } from '../integration/support/run-events.ts'
 import { cutPort, healPorts } from '../lab/faults.ts'
 import { hostOutput, labHost, type NodeName } from '../lab/lab.ts'
+import { labRelease } from '../lab/releases/versions.ts'
 import type { Incident } from './incident.ts'
 import { compact } from './of-clients.ts'
 import { put, type Scene } from './scene.ts'
@@ -85,7 +86,8 @@ export const ofReports: Record<string, Incident> = {
   'own-cluster': {
     expected: ['other-cluster node3'],
     async provoke(scene) {
-      const [env, mark] = ['/etc/etcd/etcd.env', '/var/lib/etcd-deploy/etcd/ready/was-ready']
+      const env = '/etc/etcd/etcd.env'
+      const mark = '/var/lib/etcd-deploy/etcd/ready/was-ready'
       const alone = `ETCD_INITIAL_CLUSTER=node3=https://${labHost('node3').address}:2380\nETCD_INITIAL_CLUSTER_STATE=new`
       await scene.change(
         'node3',
@@ -115,7 +117,7 @@ export const ofReports: Record<string, Incident> = {
   // https://github.com/etcd-io/etcd/issues/10015: a script removes a member without the knowledge of its operator.
   'removed-member': {
     expected: ['member-down node3'],
-    cluster: { version: '3.5.37' },
+    cluster: { version: labRelease['3.5'] },
     async provoke() {
       // etcd removes a member only after all voters have been connected for 5 s.
       await sleep(3000)

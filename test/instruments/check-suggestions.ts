@@ -10,13 +10,13 @@ export async function checkSuggestions(stdout: string): Promise<void> {
 
 /** Returns the arguments of all commands that the output of `--json` suggests. */
 export function suggestionsOf(stdout: string): string[][] {
-  const found: string[][] = []
+  const suggestions: string[][] = []
   // The last line of a killed run may be cut off.
   for (const line of stdout.split('\n').slice(0, -1))
     if (line.startsWith('{') && line.includes('"suggestions":'))
       JSON.parse(line, (key, value: string[][]) => {
-        if (key === 'suggestions') found.push(...value)
+        if (key === 'suggestions') suggestions.push(...value)
         return value
       })
-  return found
+  return suggestions
 }

@@ -50,9 +50,9 @@ export function etcdApi(url: string, tls?: Tls): EtcdApi {
       const request = encode([1, compare], [2, put], [3, look])
       const answer = decode(await call('/etcdserverpb.KV/Txn', request, timeoutMs))
       const looked = decode(bytesOf(decode(bytesOf(answer, 3)), 1))
-      const [found] = allBytesOf(looked, 2).map(keyValueOf)
+      const [stored] = allBytesOf(looked, 2).map(keyValueOf)
       const done = numberOf(answer, 2) === 1
-      return { ...headerOf(bytesOf(answer, 1)), done, found: done ? undefined : found }
+      return { ...headerOf(bytesOf(answer, 1)), done, found: done ? undefined : stored }
     },
     async put(key, value, timeoutMs) {
       const answer = decode(await call('/etcdserverpb.KV/Put', putRequest(key, value), timeoutMs))

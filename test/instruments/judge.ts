@@ -60,8 +60,8 @@ function backward(history: OperationRecord[]): string[] {
       }
       const what = `${operation.client} on ${operation.endpoint}, ${Math.round(operation.beginMs)} ms`
       const floor = floors.get(operation.key)
-      const now = stateIn(operation)
-      if (floor !== undefined && (now.order < floor.order || now.modRevision < floor.modRevision)) {
+      const seenState = stateIn(operation)
+      if (floor !== undefined && (seenState.order < floor.order || seenState.modRevision < floor.modRevision)) {
         return [`went back: ${what}: ${describe(operation)}, after ${floor.by} had seen ${floor.seq}`]
       }
       if (operation.revision < revision.at) {

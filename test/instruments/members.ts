@@ -23,15 +23,15 @@ export type Members = Map<string, EtcdApi[]>
 export async function examine(members: Members, prefix: string, hashPatienceMs: number): Promise<Examined> {
   const timeoutMs = 30_000
   const deadline = performance.now() + timeoutMs
-  const left = new Map(members)
+  const pending = new Map(members)
   const problems: string[] = []
   const each = async <T>(ask: (api: EtcdApi) => Promise<T>): Promise<(T & { member: string })[]> => {
     const answers = await Promise.all(
-      [...left].map(async ([member, apis]) => {
+      [...pending].map(async ([member, apis]) => {
         const answer = await insist(() => firstOf(apis, ask), deadline)
         if (!(answer instanceof Error)) return [{ ...answer, member }]
         problems.push(`${member} did not answer within ${timeoutMs / 1000} s: ${answer.message}`)
-        left.delete(member)
+        pending.delete(member)
         return []
       }),
     )

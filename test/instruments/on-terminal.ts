@@ -29,7 +29,8 @@ export function onTerminal(line: string, { cwd, env, answers = [] }: Options): T
   let answered = 0
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text
-    const asked = screenOf(output).match(/\[y\/N\]|^Type \S+ to continue:/gm)?.length ?? 0
+    const asked =
+      screenOf(output).match(/\[y\/N\]|^Type \S+ to continue:|^(?:new|previous) passphrase\b.*:/gm)?.length ?? 0
     if (asked > answered && answered < answers.length) child.stdin.write(`${answers[answered++]}\n`)
   })
   return {

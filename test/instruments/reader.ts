@@ -45,7 +45,8 @@ export async function keepReading(recording: Recording, reader: Reader): Promise
 async function readElsewhere(recording: Recording, reader: Reader, key: string, beginMs: number): Promise<void> {
   const { client, timeoutMs } = reader
   const { history, nowMs } = recording
-  let [endpoint, error] = ['', '']
+  let endpoint = ''
+  let error = ''
   while (nowMs() - beginMs < timeoutMs) {
     for (const target of recording.targets) {
       const failure = await readOnce(recording, target, client, key)

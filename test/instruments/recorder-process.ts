@@ -23,8 +23,8 @@ process.on('message', (message: ToRecorder) => {
   if (message.type === 'stop') void stop(message.members)
 })
 
-async function start(given: ProcessOptions): Promise<void> {
-  options = given
+async function start(startOptions: ProcessOptions): Promise<void> {
+  options = startOptions
   try {
     // With a higher priority, delays of a busy machine do not look like delays of the cluster. Only root may set it.
     setPriority(-10)

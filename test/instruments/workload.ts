@@ -31,7 +31,8 @@ export function startWorkload(options: WorkloadOptions): Workload {
     keepWriting(recording, { number, prefix, seed: seed + number, timeoutMs: timeouts.writeMs }),
   )
   const registers = registerKeys(prefix).map((key) => ({ key, begun: 0 }))
-  let [readers, putters] = [0, 0]
+  let readers = 0
+  let putters = 0
   const useAll = () => {
     for (const target of recording.targets) {
       const putter = putters++

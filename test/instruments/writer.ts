@@ -82,13 +82,13 @@ async function putOnTop(
     const beginMs = nowMs()
     const answer = await ask(recording, target, (api) => api.putAfter(key.key, value, key.modRevision, timeoutMs))
     if (answer instanceof Error) return answer
-    const { done, found, revision } = answer
+    const { done, found: stored, revision } = answer
     const expected = key.modRevision
-    key.modRevision = done ? revision : (found?.modRevision ?? 0)
-    if (done || found?.value === value) return key.modRevision
+    key.modRevision = done ? revision : (stored?.modRevision ?? 0)
+    if (done || stored?.value === value) return key.modRevision
     // The key has changed: either an earlier attempt arrived late, or data was lost. `judge` decides which.
     const read = { type: 'read', client, key: key.key, endpoint: target.name, beginMs, endMs: nowMs() } as const
-    const seq = found ? seqOf(key.key, found.value) : 0
+    const seq = stored ? seqOf(key.key, stored.value) : 0
     history.push({ ...read, outcome: 'answered', seq, modRevision: key.modRevision, revision })
     // The next attempt would have the same result.
     if (key.modRevision === expected)

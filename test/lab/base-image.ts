@@ -15,8 +15,8 @@ import { needProgram, rootTarball } from './systems/root-tarball.ts'
  * The image has few packages, because etcd-deploy must work without python, curl and openssl. `LAB_PACKAGES` adds those that the other
  * tools of the benchmark need.
  */
-const own = ['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'iproute2', 'sudo', 'iptables', 'procps']
-export const packages = [...own, ...(process.env['LAB_PACKAGES']?.split(' ') ?? [])]
+const basePackages = ['systemd', 'systemd-sysv', 'dbus', 'openssh-server', 'iproute2', 'sudo', 'iptables', 'procps']
+export const packages = [...basePackages, ...(process.env['LAB_PACKAGES']?.split(' ') ?? [])]
 
 /** Docker's images of Debian forbid packages to start their services. */
 const policy = { path: 'usr/sbin/policy-rc.d', text: '#!/bin/sh\nexit 101\n' }
@@ -85,8 +85,11 @@ const archives = 'var/cache/apt/archives'
 /** debootstrap knows only one source. Only this machine's apt may reach the mirror, so it downloads the updates. */
 async function installUpdates(suite: Suite, root: string, scratch: string): Promise<void> {
   await mkdir(join(root, archives, 'partial'), { recursive: true })
-  const places = [`Dir::State::status=${root}/var/lib/dpkg/status`, `Dir::Cache::archives=${join(root, archives)}`]
-  const apt = [...(await ownApt(suite, scratch)), ...places.flatMap((place) => ['-o', place])]
+  const pathSettings = [
+    `Dir::State::status=${root}/var/lib/dpkg/status`,
+    `Dir::Cache::archives=${join(root, archives)}`,
+  ]
+  const apt = [...(await ownApt(suite, scratch)), ...pathSettings.flatMap((setting) => ['-o', setting])]
   for (const words of [['update'], ['dist-upgrade', '-y', '--download-only', '--no-install-recommends']])
     await mustRun('apt-get', [...apt, ...words], { timeoutMs: 300_000 })
   const files = (await readdir(join(root, archives))).filter((name) => name.endsWith('.deb'))

@@ -8,19 +8,19 @@ const filling = new Map<string, Promise<void>>()
  * Creates a directory in the lab's cache, unless it exists. It appears only when complete, as several hosts and labs may
  * ask at the same time. `make` works in a scratch directory, and returns the part of it to keep.
  */
-export async function cachedFolder(place: string, make: (scratch: string) => Promise<string>): Promise<string> {
-  if (existsSync(place)) return place
-  const running = filling.get(place) ?? fill(place, make).finally(() => filling.delete(place))
-  filling.set(place, running)
+export async function cachedFolder(directory: string, make: (scratch: string) => Promise<string>): Promise<string> {
+  if (existsSync(directory)) return directory
+  const running = filling.get(directory) ?? fill(directory, make).finally(() => filling.delete(directory))
+  filling.set(directory, running)
   await running
-  return place
+  return directory
 }
 
-async function fill(place: string, make: (scratch: string) => Promise<string>): Promise<void> {
-  await mkdir(dirname(place), { recursive: true })
-  const scratch = await mkdtemp(join(dirname(place), '.new-'))
+async function fill(directory: string, make: (scratch: string) => Promise<string>): Promise<void> {
+  await mkdir(dirname(directory), { recursive: true })
+  const scratch = await mkdtemp(join(dirname(directory), '.new-'))
   try {
-    await rename(await make(scratch), place).catch((error: NodeJS.ErrnoException) => {
+    await rename(await make(scratch), directory).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error
     })
   } finally {

@@ -6,7 +6,7 @@ const publicMirror = 'http://deb.debian.org/debian'
 
 /** Returns the Debian mirror of this machine's apt settings, because a local mirror is often the only reachable one. */
 export function debianMirror(): Promise<string> {
-  return mirrorOf('', publicMirror)
+  return readMirror('', publicMirror)
 }
 
 /** The suites that get updates besides their point releases. Docker's images have these updates. */
@@ -20,11 +20,11 @@ export function hasUpdates(suite: string): boolean {
 export async function debianSources(suite: string): Promise<string[]> {
   const mirror = await debianMirror()
   if (!hasUpdates(suite)) return [`${mirror} ${suite}`]
-  const security = await mirrorOf('-security', `${publicMirror}-security`)
+  const security = await readMirror('-security', `${publicMirror}-security`)
   return [`${mirror} ${suite}`, `${mirror} ${suite}-updates`, `${security} ${suite}-security`]
 }
 
-async function mirrorOf(suffix: string, otherwise: string): Promise<string> {
+async function readMirror(suffix: string, otherwise: string): Promise<string> {
   const { stdout } = await run('apt-get', [
     'indextargets',
     '--format',

@@ -12,7 +12,7 @@ import { labDown, labReset, labUp, stateFiles } from './lab.ts'
 import { enginePid, engineWasKilled } from './own-engine.ts'
 import { printError } from './print-error.ts'
 import { LabError } from './process.ts'
-import { newestRelease } from './releases/prepare.ts'
+import { newestAvailableRelease } from './releases/prepare.ts'
 import { releasePort, startReleaseServer } from './releases/server.ts'
 
 const usage = `npm run demo [-- --yes]     create an etcd cluster with TLS on three containers
@@ -37,7 +37,7 @@ async function demo(yes: boolean): Promise<number> {
   const made = await labUp({ hosts: 3, say })
   // Without pki/ these hosts are left over from tests, and not from this demo.
   if (made.length < 3 && !existsSync(stateFiles.pki)) await labReset(['node1', 'node2', 'node3'])
-  const { version } = await newestRelease(say)
+  const { version } = await newestAvailableRelease(say)
   writeFileSync(stateFiles.version, `${version}\n`)
   const server = await startReleaseServer(releasePort).catch((error: NodeJS.ErrnoException) => {
     // `npm run lab -- serve` may be running, with the same files.
@@ -55,9 +55,9 @@ async function demo(yes: boolean): Promise<number> {
 }
 
 async function down(): Promise<number> {
-  const own = enginePid() !== undefined || engineWasKilled()
+  const hasStartedEngine = enginePid() !== undefined || engineWasKilled()
   await labDown({ engine: true, say })
-  const hasEnded = own && enginePid() === undefined
+  const hasEnded = hasStartedEngine && enginePid() === undefined
   console.log(
     `The hosts${hasEnded ? ' and the Docker engine that the demo started' : ''} are deleted; downloads stay in ${cache}`,
   )

@@ -77,7 +77,7 @@ export async function freezeDisk(disk: string, seconds: number): Promise<void> {
 
 async function refuseForeign(disk: string): Promise<void> {
   const mounted = await mountedDevice(disk)
-  if (mounted === undefined || !(await devicesOf(disk)).includes(mounted))
+  if (mounted === undefined || !(await readLoopDevices(disk)).includes(mounted))
     throw new LabError(`${mountOf(disk)} is not a loop device of the lab, so it is left alone`)
 }
 
@@ -101,7 +101,7 @@ async function mount(disk: string): Promise<void> {
 
 async function unmount(disk: string): Promise<void> {
   if ((await mountedDevice(disk)) !== undefined) await patiently('umount', [mountOf(disk)])
-  for (const device of await devicesOf(disk)) await run('losetup', ['--detach', device])
+  for (const device of await readLoopDevices(disk)) await run('losetup', ['--detach', device])
 }
 
 /** A container that starts or ends holds a copy of the machine's mounts for a moment. */
@@ -118,7 +118,7 @@ async function mountedDevice(disk: string): Promise<string | undefined> {
   return code === 0 ? stdout.trim() : undefined
 }
 
-async function devicesOf(disk: string): Promise<string[]> {
+async function readLoopDevices(disk: string): Promise<string[]> {
   const { stdout } = await run('losetup', ['--noheadings', '--output', 'NAME', '--associated', imageOf(disk)])
   return stdout.split('\n').filter((line) => line !== '')
 }

@@ -10,6 +10,8 @@ export const cache = join(cacheRoot, 'etcd-deploy-lab')
 
 export const folders = {
   releases: join(cache, 'releases'),
+  /** Builds of earlier commits of etcd-deploy. */
+  programs: join(cache, 'programs'),
   base: join(cache, 'base'),
   engine: join(cache, 'engine'),
   /** Keys, known_hosts and passwords. `test/lab/.state` is a link to this directory. */

@@ -27,7 +27,8 @@ export async function createHostDisks(names: readonly HostName[], image: string)
 
 /** The data has a disk of its own, as in production. On a shared one, etcd's syncs would save other files too. */
 async function volumesOf(name: HostName, archive: string): Promise<string[]> {
-  const [system, data] = [`${name}-system`, `${name}-data`]
+  const system = `${name}-system`
+  const data = `${name}-data`
   await Promise.all([system, data].map(createDisk))
   await mustRun('tar', ['-C', filesOf(system), '--numeric-owner', '-xpf', archive])
   await syncDisk(system)

@@ -16,7 +16,7 @@ export async function ensureImage(say: (line: string) => void, suite = currentSu
   const context = mkdtempSync(join(tmpdir(), 'etcd-lab-image-'))
   try {
     fillContext(context)
-    const image = `etcd-deploy-lab:${suite === defaultSuite ? '' : `${suite}-`}${hashOf(context)}`
+    const image = `etcd-deploy-lab:${suite === defaultSuite ? '' : `${suite}-`}${hashFolder(context)}`
     if ((await run('docker', ['image', 'inspect', image])).code === 0) return image
     const base = await baseImage(suite, say)
     say(`building the hosts' image on ${base}`)
@@ -37,7 +37,7 @@ export function fillContext(context: string): void {
   cpSync(`${stateFiles.key}.pub`, join(context, 'authorized_keys'))
 }
 
-function hashOf(folder: string): string {
+function hashFolder(folder: string): string {
   const hash = createHash('sha256').update(packages.join(' '))
   const names = readdirSync(folder, { recursive: true, encoding: 'utf8' }).toSorted()
   for (const name of names) {

@@ -56,8 +56,8 @@ export function forgetClusters(): void {
 export function forgetLearnedKeys(): void {
   const file = join(folders.state, 'known_hosts')
   if (!existsSync(file)) return
-  const own = readFileSync(file, 'utf8').split('\n').slice(0, allHosts.length)
-  write('known_hosts', `${own.join('\n')}\n`)
+  const labHostLines = readFileSync(file, 'utf8').split('\n').slice(0, allHosts.length)
+  write('known_hosts', `${labHostLines.join('\n')}\n`)
 }
 
 function sshNames(name: (typeof allHosts)[number]): string {

@@ -56,7 +56,9 @@ export function remedyFor({ codes, suggestions, text }: Answer, situation: Situa
   const open = suggestions
     .map((args) => (args[0] === 'maintain' ? nightlyRun : args))
     // A CA rotation has three stages.
-    .filter((args) => isWanted(args, pending[0] ?? []) && count(pending, args) === 0 && count(followed, args) < 3)
+    .filter(
+      (args) => isWanted(args, pending[0] ?? [], codes) && count(pending, args) === 0 && count(followed, args) < 3,
+    )
     .toSorted((a, b) => count(followed, a) - count(followed, b))
   if (hasOldInventory && codes.includes('inventory-outdated'))
     return open.find((args) => args.includes('--update-inventory')) ?? 'pull the inventory'
@@ -69,9 +71,10 @@ export function lineOf<T extends { type: string }>({ events }: Pick<Run, 'events
 }
 
 /** The user gives up neither the goal, nor data, members or protection. */
-function isWanted(args: readonly string[], goal: readonly string[]): boolean {
+function isWanted(args: readonly string[], goal: readonly string[], codes: readonly string[]): boolean {
   const command = commandOf(args)
   if (args.some((word) => /^([A-Z][A-Z=,…]+|--abort|--discard|--purge|--allow-old-.*)$/.test(word))) return false
+  if (command === 'member remove' && codes.includes('host-not-cleaned')) return true
   if (['down', 'stop', 'recover', 'snapshot restore', 'member remove', 'auth disable'].includes(command))
     return command === commandOf(goal).replace('state restore', 'snapshot restore')
   if (command === 'upgrade' && args.length > 1) return goal[0] === 'upgrade'
@@ -81,7 +84,9 @@ function isWanted(args: readonly string[], goal: readonly string[]): boolean {
 function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Model, 'isAuthOn' | 'isPaused'>): Answer {
   const { members, drift, certificatesDue } = status
   const isWaiting = isPaused && status.operation?.name.startsWith('rotate-certs') === true
-  const warnings = status.warnings.filter(({ code }) => isAuthOn || code !== 'auth-off')
+  // The checks of the walk keep trying the replaced passwords.
+  const hasOwnLogins = status.warnings.some(({ code }) => code === 'login-failing')
+  const warnings = status.warnings.filter(({ code }) => code !== 'login-failing' && (isAuthOn || code !== 'auth-off'))
   const clientCertificates = status.clientCertificates?.filter(({ due }) => due)
   const findings = [
     ...(isWaiting || status.operation === null ? [] : [status.operation]),
@@ -95,7 +100,7 @@ function answerOfStatus(status: ClusterStatus, { isAuthOn, isPaused }: Pick<Mode
     ...(members.some(({ health }) => health === 'stopped') ? [['start']] : []),
     ...(drift.changes.length + (status.auth?.differences.length ?? 0) > 0 && !isWaiting ? [['up']] : []),
   ]
-  const isExplained = findings.length + implied.length === 0 && (isWaiting || !isAuthOn)
+  const isExplained = findings.length + implied.length === 0 && (isWaiting || !isAuthOn || hasOwnLogins)
   return {
     isDone: status.exitCode === 0 || (status.exitCode === 4 && isExplained),
     codes: [...drift.refused, ...warnings].flatMap(({ code }) => code ?? []),

@@ -27,7 +27,7 @@ export function outputProblems(ended: Run): string[] {
 /** Nothing opens by itself. This holds after every run, also while members are down. */
 export async function openings({ model, clients }: World): Promise<string[]> {
   const tls = await clients.tls('db')
-  const found = clients.endpoints().map(async ({ name, url }, index) => {
+  const problemsByMember = clients.endpoints().map(async ({ name, url }, index) => {
     const problems: string[] = []
     if (model.isAuthOn && (await read(url, tls)) === 'ok') problems.push(`${name} serves a client without a login`)
     for (const revoked of model.revoked.slice(-3))
@@ -37,7 +37,7 @@ export async function openings({ model, clients }: World): Promise<string[]> {
       if ((await logIn(url, tls, password)) === 'ok') problems.push(`${name} accepts a replaced password`)
     return problems
   })
-  return (await Promise.all(found)).flat()
+  return (await Promise.all(problemsByMember)).flat()
 }
 
 /** Whether the handshake succeeds. etcd may still refuse the request. */

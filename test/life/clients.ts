@@ -109,10 +109,10 @@ export class Clients {
       const tls = await this.tls('app')
         .then(checkedPair)
         .catch(() => undefined)
-      const now = tls && { endpoints: this.endpoints(), tls }
-      if (now === undefined || workload.recording.stopping || isDeepStrictEqual(now, used)) continue
-      workload.use(now)
-      used = now
+      const current = tls && { endpoints: this.endpoints(), tls }
+      if (current === undefined || workload.recording.stopping || isDeepStrictEqual(current, used)) continue
+      workload.use(current)
+      used = current
     }
   }
 
@@ -149,7 +149,8 @@ export class Clients {
     return this.withKv(async (kv) => {
       const problems: string[] = []
       for (const { id } of this.#model.data.leases.slice(-20)) {
-        const [ttlS, { kvs }] = [await kv.leaseTtl(BigInt(id)), await kv.range({ key: Buffer.from(`/leased/${id}`) })]
+        const ttlS = await kv.leaseTtl(BigInt(id))
+        const { kvs } = await kv.range({ key: Buffer.from(`/leased/${id}`) })
         if (ttlS !== id) problems.push(`a lease of ${id} s now has the TTL ${ttlS}`)
         if (kvs[0]?.lease !== BigInt(id)) problems.push(`the lease ${id} has lost its key`)
       }

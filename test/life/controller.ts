@@ -51,18 +51,18 @@ export class Controller {
       this.secrets = setback === 'old secrets' ? { ...earlier.secrets } : {}
       return
     }
-    const own = this.inventory()
+    const currentInventory = this.inventory()
     this.empty()
     // An old branch is a new clone, as in a CI job. Beside a current pki/, the same file would be a revert.
     if (setback === 'old branch') this.write(earlier.inventory)
     else copyFolder(earlier.folder, this.folder)
-    if (setback === 'old pki' && own !== undefined) this.write(own)
+    if (setback === 'old pki' && currentInventory !== undefined) this.write(currentInventory)
   }
 
   run(args: string[], options: Partial<RunOptions>): Promise<Run> {
     const unset = { SSH_AUTH_SOCK: undefined, XDG_CACHE_HOME: undefined, ETCD_STATE_PASSPHRASE: undefined }
-    const own = { HOME: this.#home, XDG_STATE_HOME: join(this.#home, 'logs'), GITHUB_ACTOR: this.name }
-    const env = { ...unset, ...own, ...this.secrets, ...options.env }
+    const userEnv = { HOME: this.#home, XDG_STATE_HOME: join(this.#home, 'logs'), GITHUB_ACTOR: this.name }
+    const env = { ...unset, ...userEnv, ...this.secrets, ...options.env }
     return runEtcdDeploy(args, { cwd: this.folder, timeoutMs: 360_000, ...options, env })
   }
 }

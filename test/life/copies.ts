@@ -33,7 +33,8 @@ export async function backupProblems(
     const base = newestBackup(files, clusterId)
     const journal = await journalInFiles(files, clusterId, () => {})
     if (base === undefined || reachFrom(journal.spans, base.revision) < revision) continue
-    const [file, keys] = [join(folder, 'replayed.db'), new Set<string>()]
+    const file = join(folder, 'replayed.db')
+    const keys = new Set<string>()
     const isBehind = base.revision < revision
     if (isBehind) await replayJournal({ base, journal, revision, file, signal: new AbortController().signal })
     await snapshotStatus(isBehind ? file : base.file, {

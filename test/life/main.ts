@@ -48,7 +48,8 @@ async function main(): Promise<number> {
 
   const recorder = saved ? undefined : await openRecorder(allTests())
   const random = seededRandom(seed)
-  let [steps, failures] = [0, 0]
+  let steps = 0
+  let failures = 0
   const isOver = (): boolean => steps >= mostSteps || Date.now() > untilMs
   const walking: Walking = {
     seed,

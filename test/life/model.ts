@@ -64,21 +64,24 @@ export function afterRestore(data: Data, restore: Restore, presentRevision: numb
 }
 
 /** Compares the keys of a member or a backup with the model. */
-export function keyProblems({ writes, dropped }: Data, place: string, keys: { has(key: string): boolean }): string[] {
+export function keyProblems({ writes, dropped }: Data, source: string, keys: { has(key: string): boolean }): string[] {
   const lost = writes.filter(({ key }) => !keys.has(key))
   return some([
-    ...lost.map(({ key, revision }) => `${place} lacks ${key}, acknowledged at revision ${revision}`),
-    ...dropped.filter((key) => keys.has(key)).map((key) => `${place} has ${key}, which a restore has dropped`),
+    ...lost.map(({ key, revision }) => `${source} lacks ${key}, acknowledged at revision ${revision}`),
+    ...dropped.filter((key) => keys.has(key)).map((key) => `${source} has ${key}, which a restore has dropped`),
   ])
 }
 
 /** A member that restarts twice must be planned twice. */
 export function unplannedRestarts(planned: readonly string[], made: readonly string[]): string[] {
-  return planned.reduce((left, name) => left.filter((_, index) => index !== left.indexOf(name)), [...made])
+  return planned.reduce(
+    (remaining, name) => remaining.filter((_, index) => index !== remaining.indexOf(name)),
+    [...made],
+  )
 }
 
 /** Ends the walk if a promise is broken. */
 export function failIfAny(problems: readonly (string | false)[]): void {
-  const found = problems.filter((problem) => problem !== false)
-  if (found.length > 0) throw new Error(found.join('\n'))
+  const messages = problems.filter((problem) => problem !== false)
+  if (messages.length > 0) throw new Error(messages.join('\n'))
 }

@@ -92,7 +92,7 @@ export function tallyText(moves: readonly Move[], tally: readonly Success[]): st
 }
 
 function countsOf(tally: readonly Success[], name: string): { done: number; afterFault: number; isEnough: boolean } {
-  const own = tally.filter(({ command }) => command === name)
-  const afterFault = own.filter(({ isAfterFault }) => isAfterFault).length
-  return { done: own.length, afterFault, isEnough: own.length >= wantedSuccesses && afterFault > 0 }
+  const successes = tally.filter(({ command }) => command === name)
+  const afterFault = successes.filter(({ isAfterFault }) => isAfterFault).length
+  return { done: successes.length, afterFault, isEnough: successes.length >= wantedSuccesses && afterFault > 0 }
 }

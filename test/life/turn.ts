@@ -86,7 +86,9 @@ export class Turn {
     let repository = edited(model.inventory, goal.edit)
     const result = edited(repository, goal.result)
     this.#current = [repository, result]
-    const [pending, followed, wasHitBefore] = [[args], [] as string[][], this.wasHit]
+    const pending = [args]
+    const followed = [] as string[][]
+    const wasHitBefore = this.wasHit
     for (let failures = 0; ;) {
       const [call = args, isGoal, wasHit] = [pending.at(-1), pending.length === 1, this.wasHit]
       if (isGoal) this.#edit(goal.edit)
@@ -120,13 +122,14 @@ export class Turn {
   }
 
   #edit(edit: Edit | undefined): void {
-    const own = this.controller.inventory()
-    if (own !== undefined && !isDeepStrictEqual(own, edited(own, edit))) this.controller.write(edited(own, edit))
+    const inventory = this.controller.inventory()
+    if (inventory !== undefined && !isDeepStrictEqual(inventory, edited(inventory, edit)))
+      this.controller.write(edited(inventory, edit))
   }
 
   #hasOldInventory(): boolean {
-    const own = this.controller.inventory()
-    return !this.#current.some((each) => isDeepStrictEqual(each, own))
+    const inventory = this.controller.inventory()
+    return !this.#current.some((each) => isDeepStrictEqual(each, inventory))
   }
 
   #situation(pending: string[][], followed: string[][]): Situation {

@@ -7,6 +7,7 @@ import { createDisk, syncDisk } from '../lab/disks.ts'
 import { disksOf } from '../lab/host-disks.ts'
 import { labHost, labReset, stateFiles, type NodeName } from '../lab/lab.ts'
 import { controllerDisk } from '../lab/power.ts'
+import { newestRelease, secondNewestRelease } from '../lab/releases/versions.ts'
 import { companyCa } from '../unit/pki/signer/company-ca.ts'
 import { Clients, clientsHost, deliveredTo } from './clients.ts'
 import { Controller, type Earlier } from './controller.ts'
@@ -16,7 +17,7 @@ import type { ControllerName } from './step.ts'
 
 /** Three or four of these have a member. */
 export const memberHosts: NodeName[] = ['node1', 'node2', 'node3', 'node4']
-export const releases = ['3.6.18', '3.7.5'] as const
+export const releases = [secondNewestRelease, newestRelease] as const
 export const keptBackups = 2
 
 /** One cluster with all that surrounds it. */

@@ -3,19 +3,20 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import { labHost, labReset, labUp, stateFiles, type NodeName } from '../lab/lab.ts'
-import { newestRelease } from '../lab/releases/prepare.ts'
+import { newestAvailableRelease } from '../lab/releases/prepare.ts'
 import { startReleaseServer } from '../lab/releases/server.ts'
 import { svgOf, type Frame } from './svg.ts'
 import { openTerminal, type Shot } from './terminal.ts'
 
 // `npm run picture` creates the picture of README.md from a run on the lab's hosts. It needs tmux.
 const root = join(import.meta.dirname, '../..')
-const [columns, rows] = [92, 28]
+const columns = 92
+const rows = 28
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 await labUp({ hosts: hosts.length })
 await labReset(hosts)
-const { version } = await newestRelease()
+const { version } = await newestAvailableRelease()
 const server = await startReleaseServer()
 
 const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-picture-'))
@@ -49,7 +50,8 @@ try {
  * stays long enough to be read.
  */
 function framesOf(shots: readonly Shot[], holdSeconds: number): Frame[] {
-  const [first, last] = [shots[0]?.atMs ?? 0, shots.at(-1)]
+  const first = shots[0]?.atMs ?? 0
+  const last = shots.at(-1)
   const apartMs = Math.max(500, ((last?.atMs ?? 0) - first) / 15)
   const chosen: Shot[] = []
   for (const shot of shots)

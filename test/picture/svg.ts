@@ -88,7 +88,8 @@ function drawnLine(line: string, y: number, look: Look): string {
       continue
     }
     const x = (margin.left + column * cell.width).toFixed(1)
-    const [length, weight] = [(part.length * cell.width).toFixed(1), look.isBold ? ' font-weight="600"' : '']
+    const length = (part.length * cell.width).toFixed(1)
+    const weight = look.isBold ? ' font-weight="600"' : ''
     const at = `x="${x}" y="${y}" fill="${look.isDim ? faint : look.fill}"${weight} textLength="${length}"`
     if (part.trim() !== '') text += `<text ${at} xml:space="preserve">${escaped(part)}</text>`
     column += part.length

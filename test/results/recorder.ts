@@ -1,4 +1,4 @@
-import { commitNow, sourceHash } from '../gate/where-run.ts'
+import { readTestedCommit, sourceHash } from '../gate/where-run.ts'
 import { readResults, recordFile, whyOpen, writeResults, type Entry, type Measured, type Test } from './record.ts'
 import { standingLine } from './standing.ts'
 
@@ -19,10 +19,12 @@ export async function openRecorder(
   { file = recordFile, sourceNow = sourceHash } = {},
 ): Promise<Recorder> {
   const tests = new Map(all.map((test) => [test.id, test]))
-  const [source, commit] = [sourceNow(), await commitNow()]
+  const source = sourceNow()
+  const commit = await readTestedCommit()
   return {
     passOf(id) {
-      const [test, results] = [tests.get(id), readResults(file)]
+      const test = tests.get(id)
+      const results = readResults(file)
       return test !== undefined && whyOpen(test, results, source) === undefined ? results[id] : undefined
     },
     save(id, measured) {

@@ -4,7 +4,9 @@ import { readResults } from './record.ts'
 import { requiredTests } from './required.ts'
 import { olderPasses, releaseBlockers, standingLine } from './standing.ts'
 
-const [required, results, source] = [requiredTests(), readResults(), sourceHash()]
+const required = requiredTests()
+const results = readResults()
+const source = sourceHash()
 const all = Object.values(required).flat()
 for (const [commit, tests] of olderPasses(all, results, source)) {
   console.log(

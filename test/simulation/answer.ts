@@ -1,5 +1,6 @@
 import type { ClusterStatus } from '#features/status/model.ts'
 import { suggestionsOf } from '../instruments/check-suggestions.ts'
+import { labRelease } from '../lab/releases/versions.ts'
 
 /** What a user learns from the output of a command with `--json`. */
 export interface Answer {
@@ -78,7 +79,7 @@ function manualActsIn(text: string): string[] {
   return [
     ...hosts.map((node) => `unplug ${node}`),
     ...(text.includes('etcdctl alarm disarm') ? ['disarm'] : []),
-    ...(text.includes('set version to 3.6 or later') ? ['set-version 3.6.18'] : []),
+    ...(text.includes('set version to 3.6 or later') ? [`set-version ${labRelease['3.6']}`] : []),
   ]
 }
 

@@ -12,11 +12,13 @@ export function flawInData(world: World, { scenario, before }: Setting): string 
   const kept = dropped.find((key) => store.keys.includes(key))
   if (kept !== undefined) return `the cluster has the key ${kept}, which the snapshot lacks`
   // A fault may destroy the last copy of a key. Each key that a host still has must be in the cluster.
-  const left = world.machines.flatMap(storesOn)
-  const owed = [...(saved ?? []), ...left.flatMap(({ keys }) => keys)].filter((key) => !dropped.includes(key))
+  const survivingStores = world.machines.flatMap(storesOn)
+  const owed = [...(saved ?? []), ...survivingStores.flatMap(({ keys }) => keys)].filter(
+    (key) => !dropped.includes(key),
+  )
   const lost = owed.find((key) => !store.keys.includes(key))
   if (lost !== undefined) return `the cluster lacks the key ${lost}`
-  if (isNew && [before.etcd.store, ...left].some((old) => old !== store && old.revision >= store.revision))
+  if (isNew && [before.etcd.store, ...survivingStores].some((old) => old !== store && old.revision >= store.revision))
     return 'the revision is not above that of an earlier cluster'
   if (store.alarms.length > 0) return 'the alarm NOSPACE stays'
 }

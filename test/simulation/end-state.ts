@@ -31,18 +31,17 @@ export function differenceOf(world: World, expected: World, before: World): stri
   const extra = names.find((name) => !expected.etcd.members.some((member) => member.name === name))
   if (extra !== undefined) return `${extra} is a member`
   for (const member of expected.etcd.members) {
-    const own = world.etcd.members.find(({ name }) => name === member.name)
-    if (own === undefined && world.user.removedNodes.includes(member.name)) continue
-    const [actual, wanted] = [own && machineRunning(world, own), machineRunning(expected, member)]
+    const actualMember = world.etcd.members.find(({ name }) => name === member.name)
+    if (actualMember === undefined && world.user.removedNodes.includes(member.name)) continue
+    const actual = actualMember && machineRunning(world, actualMember)
+    const wanted = machineRunning(expected, member)
     if (actual === undefined || wanted === undefined) return `${member.name} is no member`
     const hasMoved = spareAddresses.includes(actual.addresses[0] ?? '')
-    const [has, needs] = [factsOf(actual, own?.peerUrl, before), factsOf(wanted, member.peerUrl, before)].map((facts) =>
-      hasMoved ? facts.map((fact) => fact.replaceAll(/10\.0\.\d\.\d/g, 'ADDRESS')) : facts,
+    const [has, needs] = [factsOf(actual, actualMember?.peerUrl, before), factsOf(wanted, member.peerUrl, before)].map(
+      (facts) => (hasMoved ? facts.map((fact) => fact.replaceAll(/10\.0\.\d\.\d/g, 'ADDRESS')) : facts),
     )
-    const [surplus, missing] = [
-      has?.find((fact) => !needs?.includes(fact)),
-      needs?.find((fact) => !has?.includes(fact)),
-    ]
+    const surplus = has?.find((fact) => !needs?.includes(fact))
+    const missing = needs?.find((fact) => !has?.includes(fact))
     if (surplus ?? missing) return surplus ? `${member.name} has ${surplus}` : `${member.name} lacks ${missing}`
   }
 }

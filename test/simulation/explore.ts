@@ -53,15 +53,19 @@ export class Exploration {
       const { world, trace } = await this.#attempt(start)
       queue.push({ position: await this.#readStatus(world, trace), trace, detours: start.attempt ? 0 : detours })
     }
-    for (const { position, trace, detours: left } of queue) {
-      if (this.#visited.has(`${position.id} ${left}`)) continue
-      this.#visited.add(`${position.id} ${left}`)
+    for (const { position, trace, detours: detoursLeft } of queue) {
+      if (this.#visited.has(`${position.id} ${detoursLeft}`)) continue
+      this.#visited.add(`${position.id} ${detoursLeft}`)
       if (position.isEnd) await this.#checkEnd(position.world, trace)
       const isLive = await this.#checkLive(position, trace)
       for (const [index, choice] of position.choices.entries()) {
-        if (index === 0 ? !isLive : left === 0) continue
+        if (index === 0 ? !isLive : detoursLeft === 0) continue
         const next = await this.#follow(position, choice, trace)
-        queue.push({ position: next, trace: [...trace, choice.command], detours: index === 0 ? left : left - 1 })
+        queue.push({
+          position: next,
+          trace: [...trace, choice.command],
+          detours: index === 0 ? detoursLeft : detoursLeft - 1,
+        })
       }
     }
     return { starts: starts.length, commands: this.#outcomes.size, findings: [...this.#findings.values()] }
@@ -78,7 +82,8 @@ export class Exploration {
 
   /** The fault is older than the command. If all running members serve, it must therefore refuse at once, or succeed. */
   async #attempt({ world: first, trace: before, attempt }: Start): Promise<Start> {
-    let [world, trace] = [first, before]
+    let world = first
+    let trace = before
     for (const step of attempt?.split('; ') ?? []) {
       trace = [...trace, step]
       if (!isCommand(step)) {

@@ -1,6 +1,6 @@
 import type { connectAll } from '#host/connect.ts'
 import type { Connection, Host, RunResult, Script } from '#host/host.ts'
-import { unreachable } from '#host/ssh-config/reach.ts'
+import { unreachableError } from '#host/ssh-config/reach.ts'
 import type { Scene } from './model/service.ts'
 import { machineAt, type Machine } from './model/world.ts'
 import { modelOf } from './scripts/all.ts'
@@ -20,12 +20,12 @@ export function connectTo(
   scene: RunScene,
   ...[targets, options]: Parameters<typeof connectAll>
 ): Map<string, Connection> {
-  const connections = [...targets].map(([name, places]): [string, Connection] => {
-    const addresses = [places].flat().map(({ host }) => host)
+  const connections = [...targets].map(([name, sshTargets]): [string, Connection] => {
+    const addresses = [sshTargets].flat().map(({ host }) => host)
     const [machine] = addresses.flatMap((address) => machineAt(scene.world, address) ?? [])
     if (machine !== undefined) return [name, { kind: 'connected', host: hostOf(scene, machine, name) }]
     const cause = Object.assign(new Error('no route to host'), { code: 'EHOSTUNREACH' })
-    return [name, { kind: 'unreachable', error: unreachable(name, addresses[0] ?? '', 22, cause) }]
+    return [name, { kind: 'unreachable', error: unreachableError(name, addresses[0] ?? '', 22, cause) }]
   })
   for (const [name, connection] of connections) options.onConnection?.(name, connection)
   return new Map(connections)

@@ -84,24 +84,24 @@ function cheapenScrypt(): void {
 function replaceModules(home: string): void {
   const urlOf = (path: string): string => new URL(path, import.meta.url).href
   const replaced = new Map(
-    Object.entries(standIns).map(([real, own]) => [urlOf(`../../src/${real}`), urlOf(`stand-ins/${own}`)]),
+    Object.entries(standIns).map(([real, standIn]) => [urlOf(`../../src/${real}`), urlOf(`stand-ins/${standIn}`)]),
   )
   // Each command imports its modules again.
   const resolved = new Map<string, ResolveFnOutput>()
   registerHooks({
     resolve(specifier, context, next) {
       const request = `${context.parentURL} ${specifier} ${[...context.conditions].join()}`
-      const found = resolved.get(request) ?? { ...next(specifier, context), shortCircuit: true }
-      resolved.set(request, found)
-      if (!found.url.startsWith(`${home}/`)) return found
+      const resolution = resolved.get(request) ?? { ...next(specifier, context), shortCircuit: true }
+      resolved.set(request, resolution)
+      if (!resolution.url.startsWith(`${home}/`)) return resolution
       // Node runs a module once, but the inventory differs from state to state.
-      return { ...found, url: `${found.url}?${hash('sha1', fs.readFileSync(new URL(found.url)))}` }
+      return { ...resolution, url: `${resolution.url}?${hash('sha1', fs.readFileSync(new URL(resolution.url)))}` }
     },
     load(url, context, next) {
-      const own = replaced.get(url)
-      if (own === undefined) return next(url, context)
-      const names = fs.readFileSync(new URL(own), 'utf8').match(/(?<=^export (function|const) )\w+/gm)
-      const source = `export * from ${JSON.stringify(`${url}?real`)}; export { ${names?.join()} } from ${JSON.stringify(own)}`
+      const standInUrl = replaced.get(url)
+      if (standInUrl === undefined) return next(url, context)
+      const names = fs.readFileSync(new URL(standInUrl), 'utf8').match(/(?<=^export (function|const) )\w+/gm)
+      const source = `export * from ${JSON.stringify(`${url}?real`)}; export { ${names?.join()} } from ${JSON.stringify(standInUrl)}`
       return { format: 'module', source, shortCircuit: true }
     },
   })

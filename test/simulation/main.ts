@@ -39,8 +39,8 @@ if (values.help || isMisused) {
 
 const shard = parseShard(values.shard)
 const names = positionals.length > 0 ? positionals : Object.keys(scenarios)
-const own = names.filter((_, index) => index % shard.of === shard.number - 1)
-const jobs = own.map((scenario): Job => {
+const shardScenarios = names.filter((_, index) => index % shard.of === shard.number - 1)
+const jobs = shardScenarios.map((scenario): Job => {
   if (values.replay !== undefined) return { scenario, trace: values.replay.split(/; */), asJson: values.json === true }
   if (values.sample) return { scenario, scope: { kind: 'sample', seed: Number(process.env['SEED'] ?? 1) } }
   return { scenario, scope: { kind: values.wide ? 'wide' : 'usual' } }

@@ -2,23 +2,23 @@ import type { Answer } from './answer.ts'
 import type { World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
 import type { Setting } from './scenarios.ts'
-import { indexOf, isCommand, isFault, perform, takeStep, withOptions, type Cut } from './steps.ts'
+import { indexOf, isCommand, isFault, perform, takeStep, withOptions, type Interruption } from './steps.ts'
 
 /** Takes the steps of a trace. Prints `status` wherever the user would read it, and the output of each command. */
 export async function replay(setting: Setting, trace: readonly string[]): Promise<void> {
   let world = setting.before
-  for (const [place, step] of trace.entries()) {
+  for (const [stepIndex, step] of trace.entries()) {
     console.log(`\n$ ${step}`)
     const [command = '', cut] = step.split(' @')
     let readsStatus = step !== 'status'
     if (cut !== undefined) {
-      const cuts: Cut[] = []
+      const cuts: Interruption[] = []
       await perform(setting, world, command, cuts)
       for (const [index, { after }] of cuts.slice(0, indexOf(cuts, cut) + 1).entries())
         console.log(`  @${index + 1} ${after}`)
     } else if (isWholeCommand(step)) readsStatus &&= (await print(world, step)) === 0
     world = await takeStep(setting, world, step)
-    if (!readsStatus || isFault(trace[place + 1] ?? '')) continue
+    if (!readsStatus || isFault(trace[stepIndex + 1] ?? '')) continue
     console.log('\n$ status')
     await print(world, 'status')
   }

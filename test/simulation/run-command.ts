@@ -1,9 +1,10 @@
 import { resetSuggestions } from '#base/suggest.ts'
 import { main } from '#cli/main.ts'
 import { readController, writeController } from './controller.ts'
+import { acceptsFormerKey } from './former-keys.ts'
 import type { RunScene } from './hosts.ts'
 import { clock } from './isolate.ts'
-import { copyOf, type World } from './model/world.ts'
+import { copyWorld, type World } from './model/world.ts'
 import { endsCluster } from './user.ts'
 
 export interface Run {
@@ -35,7 +36,7 @@ export async function runCommand(
   args: readonly string[],
   { harmIn, onCut }: Observer = {},
 ): Promise<Run> {
-  const world = copyOf(before)
+  const world = copyWorld(before)
   world.nowMs += 60_000
   clock.of = world
   clock.skippedMs += 60_000
@@ -54,13 +55,15 @@ export async function runCommand(
       if (harm !== undefined) harms.add(harm)
     },
     mayBeCut: (after = 'controller: its own files') =>
-      onCut?.({ ...copyOf(world), controller: readController() }, after, printed.text),
+      onCut?.({ ...copyWorld(world), controller: readController() }, after, printed.text),
     onDefect: (error) => defects.push(error),
   }
   const exitCode = await printingTo(printed, () => main(args))
   scene = undefined
   world.controller = readController()
   if (defects[0] !== undefined) throw defects[0]
+  const openAccess = exitCode === 0 ? acceptsFormerKey(args, world) : undefined
+  if (openAccess !== undefined) harms.add(openAccess)
   return { exitCode, output: printed.text, world, harms: [...harms] }
 }
 

@@ -1,3 +1,4 @@
+import { labRelease } from '../lab/releases/versions.ts'
 import { isTrusted } from './model/certificates.ts'
 import { textOf } from './model/files.ts'
 import { newWorld, type Machine, type World } from './model/world.ts'
@@ -41,7 +42,7 @@ const inReclaim = ['stop node2', 'wipe node2', 'kill node1']
 const ca = ['rotate-certs --ca', 'rotate-certs --ca --continue', 'rotate-certs --ca --continue']
 /** Of the two survivors, node1 has missed a write. */
 const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'kill node5']
-const reinstalledInUpgrade = ['upgrade 3.7.5 @upgrade-member.sh', 'reinstall node3']
+const reinstalledInUpgrade = [`upgrade ${labRelease['3.7']} @upgrade-member.sh`, 'reinstall node3']
 const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
 /** The commands that stop, remove or start members. node1 leads, and the faults concern node2 or node3. */
 const onMembers = [
@@ -57,18 +58,24 @@ const onMembers = [
   'member remove node3',
   'up',
   'tune; up',
-  'upgrade 3.7.5',
+  `upgrade ${labRelease['3.7']}`,
 ]
 const withTls = ['rotate-certs --ca', 'tls isolate-peers', 'change-ip --map 10.0.0.1=10.0.1.1']
 
+export const authLine = "  auth: { root: { password: { env: 'ROOT_PASSWORD' } } },\n"
+
 export const scenarios: Record<string, Scenario> = {
-  upgrade: { ...cluster({ version: '3.6.18' }), commands: ['upgrade 3.7.5'], faults: inRollingChange },
+  upgrade: {
+    ...cluster({ version: labRelease['3.6'] }),
+    commands: [`upgrade ${labRelease['3.7']}`],
+    faults: inRollingChange,
+  },
   'upgrade-from-3.5': {
-    ...cluster({ version: '3.5.37', tls: 'off' }),
-    commands: ['upgrade 3.6.18'],
+    ...cluster({ version: labRelease['3.5'], tls: 'off' }),
+    commands: [`upgrade ${labRelease['3.6']}`],
     faults: [...inRollingChange, 'cut node2 node3', 'force-apart node2'],
   },
-  downgrade: { ...cluster({ tls: 'off' }), commands: ['upgrade 3.5.37'], faults: inRollingChange },
+  downgrade: { ...cluster({ tls: 'off' }), commands: [`upgrade ${labRelease['3.5']}`], faults: inRollingChange },
   'member-add': {
     ...cluster({ nodes: 5, members: 4 }),
     commands: ['member add node5'],
@@ -83,6 +90,11 @@ export const scenarios: Record<string, Scenario> = {
     ...cluster({ nodes: 5, tls: 'off' }, 'kill node5'),
     commands: ['member replace node5 --with 10.0.0.9'],
     faults: inMemberChange,
+  },
+  'replace-with-tls': {
+    ...cluster({}, 'kill node3'),
+    commands: ['member replace node3 --with 10.0.0.9'],
+    faults: ['stop node2'],
   },
   'member-rebuild': {
     ...cluster({ nodes: 5, tls: 'off' }, 'wipe node5'),
@@ -151,7 +163,7 @@ export const scenarios: Record<string, Scenario> = {
     faults: [...inRollingChange, 'cut node2 node3', 'force-apart node2'],
   },
   'replace-in-upgrade': {
-    ...cluster({ tls: 'off' }, 'upgrade 3.7.5 @upgrade-member.sh', 'kill node3'),
+    ...cluster({ tls: 'off' }, `upgrade ${labRelease['3.7']} @upgrade-member.sh`, 'kill node3'),
     commands: ['member replace node3 --with 10.0.0.9', 'upgrade'],
     faults: ['kill node3'],
   },
@@ -182,7 +194,7 @@ export const scenarios: Record<string, Scenario> = {
     faults: [],
   },
   'replace-in-downgrade': {
-    ...cluster({ tls: 'off' }, 'upgrade 3.5.37 @enable-downgrade.sh', 'wipe node3'),
+    ...cluster({ tls: 'off' }, `upgrade ${labRelease['3.5']} @enable-downgrade.sh`, 'wipe node3'),
     commands: ['member replace node3', 'upgrade'],
     faults: [],
   },
@@ -354,10 +366,10 @@ interface Shape {
   hasPassword?: true
 }
 
-function cluster(shape: Shape, ...more: string[]): Pick<Scenario, 'begin' | 'setUp'> {
-  const { nodes = 3, members = nodes, version = '3.6.18', tls = 'mutual' } = shape
+export function cluster(shape: Shape, ...more: string[]): Pick<Scenario, 'begin' | 'setUp'> {
+  const { nodes = 3, members = nodes, version = labRelease['3.6'], tls = 'mutual' } = shape
   const lines = Array.from({ length: members }, (_, index) => nodeLine(`node${index + 1}`))
-  const auth = shape.hasPassword ? "  auth: { root: { password: { env: 'ROOT_PASSWORD' } } },\n" : ''
+  const auth = shape.hasPassword ? authLine : ''
   const text = `export default {
   cluster: 'prod',
   version: '${version}',

@@ -3,7 +3,7 @@ import { hash } from 'node:crypto'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
 import { stateKey } from './state-key.ts'
-import { isFault, perform, withFault, type Cut } from './steps.ts'
+import { isFault, perform, withFault, type Interruption } from './steps.ts'
 import { localRecord } from './user.ts'
 
 /** A state in which the user begins to follow advice, and the steps that lead to it. */
@@ -28,7 +28,7 @@ export async function startsOf(setting: Setting, scope: Scope): Promise<{ end: W
   const all = states.flatMap(({ world, trace }, index) => {
     // Most changes only prepare files. The faults take turns at these.
     const isNew = scope.kind === 'wide' || phaseOf(world) !== phaseOf(states[index - 1]?.world)
-    const chosen = faults.filter((_, place) => isNew || place === index % faults.length)
+    const chosen = faults.filter((_, faultIndex) => isNew || faultIndex === index % faults.length)
     return [[], ...chosen.map((steps) => steps.split('; '))].map((steps) => {
       return { world: steps.reduce(withFault, world), trace: [...trace, ...steps] }
     })
@@ -46,7 +46,7 @@ async function runUndisturbed(setting: Setting, scope: Scope): Promise<{ end: Wo
   const states: Start[] = []
   let end = setting.before
   for (const [index, command] of commands.entries()) {
-    const cuts: Cut[] = []
+    const cuts: Interruption[] = []
     const { answer, harms, world } = await perform(setting, end, command, cuts)
     const done = commands.slice(0, index + 1)
     if (answer.exitCode !== 0 || harms.length > 0)

@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 
+import { readCrl } from '#pki/revocation/read-crl.ts'
 import { certificatesIn } from './model/certificates.ts'
 import type { World } from './model/world.ts'
 
@@ -28,8 +29,8 @@ export function stateKey({ machines, etcd, controller, user }: World): string {
     if (path === last) return outline('', text.replaceAll(/"(revision|crl)": \d+/g, ''))
     return /^pki\/\w+\/\d|\/snapshots/.test(path) ? [] : `${path} ${outline(path, text)}`
   })
-  const places = new Map<string, number>()
-  const placeOf = (value: string): string => `#${places.get(value) ?? places.set(value, places.size).size - 1}`
+  const ordinals = new Map<string, number>()
+  const placeOf = (value: string): string => `#${ordinals.get(value) ?? ordinals.set(value, ordinals.size).size - 1}`
   return hash(
     'sha1',
     JSON.stringify([{ ...etcd, added: 0 }, hosts, local, user])
@@ -45,12 +46,22 @@ const outlines = new Map<string, string>()
 
 /** Shortens a file to its random values and a checksum of the rest. */
 function outline(path: string, text: string): string {
-  if (/\.(key|crl|p12)$/.test(path)) return ''
+  if (/\.(key|p12)$/.test(path)) return ''
   const known = outlines.get(text)
   if (known !== undefined) return known
-  const certificates = certificatesIn(text).map(({ x509 }) => [x509.serialNumber, x509.subject, x509.subjectAltName])
-  const plain = (certificates.length > 0 ? certificates.join() : text).replaceAll(times, '')
-  const short = [`_${hash('sha1', plain.replaceAll(randomValues, ''))}`, ...(plain.match(randomValues) ?? [])].join()
+  const short = path.endsWith('.crl') ? revokedSerials(text) : outlineOfText(text)
   outlines.set(text, short)
   return short
+}
+
+function revokedSerials(text: string): string {
+  return readCrl(Buffer.from(text, 'latin1'))
+    .revoked.map(({ serial }) => serial)
+    .join()
+}
+
+function outlineOfText(text: string): string {
+  const certificates = certificatesIn(text).map(({ x509 }) => [x509.serialNumber, x509.subject, x509.subjectAltName])
+  const plain = (certificates.length > 0 ? certificates.join() : text).replaceAll(times, '')
+  return [`_${hash('sha1', plain.replaceAll(randomValues, ''))}`, ...(plain.match(randomValues) ?? [])].join()
 }

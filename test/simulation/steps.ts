@@ -3,12 +3,12 @@ import { harmsOf } from './harms.ts'
 import { lockedOutNodes } from './locked-out.ts'
 import { clientActs } from './model/clients.ts'
 import { faults, strike, type Fault } from './model/faults.ts'
-import { asFoundCluster } from './model/found-cluster.ts'
+import { asUnmanagedCluster } from './model/found-cluster.ts'
 import { settle, unwatched } from './model/service.ts'
 import type { Store } from './model/store.ts'
-import { copyOf, inventoryOf, machineOf, type World } from './model/world.ts'
+import { copyWorld, inventoryOf, machineOf, type World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
-import { nodeLine, type Scenario, type Setting } from './scenarios.ts'
+import { authLine, nodeLine, type Scenario, type Setting } from './scenarios.ts'
 import { stateKey } from './state-key.ts'
 import { decide, localRecord } from './user.ts'
 
@@ -21,6 +21,7 @@ import { decide, localRecord } from './user.ts'
 //   disown             the cluster looks as if a person had set it up
 //   enter node5        the user enters a node in the inventory
 //   set-version 3.6.18 the user edits the inventory's release
+//   add-password       the user gives root a password in the inventory
 //   tune               the user edits a setting, for which each member must restart
 
 export interface Outcome {
@@ -30,7 +31,7 @@ export interface Outcome {
   harms: string[]
 }
 
-export interface Cut {
+export interface Interruption {
   world: World
   /** The last change before it. */
   after: string
@@ -55,7 +56,10 @@ export async function setUp(scenario: Scenario): Promise<Setting> {
 /** Whether the step is a command of etcd-deploy. */
 export function isCommand(step: string): boolean {
   const [word = ''] = step.split(' ')
-  return !isFault(step) && ![...Object.keys(clientActs), 'disown', 'enter', 'set-version', 'tune'].includes(word)
+  return (
+    !isFault(step) &&
+    ![...Object.keys(clientActs), 'disown', 'enter', 'set-version', 'add-password', 'tune'].includes(word)
+  )
 }
 
 /** `stop node1` is a fault, and `stop --on node1` a command. */
@@ -68,13 +72,14 @@ export async function takeStep(setting: Setting, world: World, step: string, mus
   if (isFault(step)) return withFault(world, step)
   const act = clientActs[word]
   if (act !== undefined) return withStore(world, act(world, node))
-  if (word === 'disown') return asFoundCluster(world)
+  if (word === 'disown') return asUnmanagedCluster(world)
   if (word === 'enter') return withEdit(world, /(?= {2}\},\n\}\n$)/, nodeLine(node))
+  if (word === 'add-password') return withEdit(world, /(?= {2}nodes: )/, authLine)
   if (word === 'tune') return withEdit(world, /(?= {2}nodes: )/, "  settings: { 'snapshot-count': 20000 },\n")
   if (word === 'set-version')
     return withEdit({ ...world, user: { ...world.user, hasGivenUp: true } }, /(?<=version: ')[^']+/, node)
   const [command = '', cut] = step.split(' @')
-  const cuts: Cut[] = []
+  const cuts: Interruption[] = []
   const outcome = await perform(setting, world, command, cut === undefined ? undefined : cuts)
   if (mustWork && outcome.answer.exitCode !== 0 && cut === undefined)
     throw new Error(`${command}: ${outcome.answer.message}`)
@@ -85,7 +90,12 @@ export async function takeStep(setting: Setting, world: World, step: string, mus
 }
 
 /** Runs a command as the user, and watches that it does no harm. `cuts` gets the distinct states on its way. */
-export async function perform(setting: Setting, before: World, command: string, cuts?: Cut[]): Promise<Outcome> {
+export async function perform(
+  setting: Setting,
+  before: World,
+  command: string,
+  cuts?: Interruption[],
+): Promise<Outcome> {
   const start = decide(before, command)
   const keys = new Set(cuts && [stateKey(start)])
   const onCut = (world: World, after: string, output: string): void => {
@@ -126,8 +136,8 @@ function readPauses({ user }: World, { pauses }: Answer): void {
   user.pausesRead = [...new Set([...user.pausesRead, ...pauses])]
 }
 
-export function indexOf(cuts: readonly Cut[], cut: string): number {
-  const isNamed = ({ after }: Cut): boolean => after.endsWith(`/${cut}`) && !after.includes('a part of')
+export function indexOf(cuts: readonly Interruption[], cut: string): number {
+  const isNamed = ({ after }: Interruption): boolean => after.endsWith(`/${cut}`) && !after.includes('a part of')
   return /^\d+$/.test(cut) ? Number(cut) - 1 : cuts.findIndex(isNamed)
 }
 
@@ -138,7 +148,7 @@ export function withOptions(command: string, ...options: string[]): string[] {
 
 export function withFault(before: World, step: string): World {
   const [fault, node = '', other] = step.split(' ') as [Fault, string?, string?]
-  const world = copyOf(before)
+  const world = copyWorld(before)
   const machine = machineOf(world, node)
   if (machine === undefined) throw new Error(`there is no host of ${node}`)
   strike(world, fault, machine, other === undefined ? undefined : machineOf(world, other))
@@ -147,14 +157,14 @@ export function withFault(before: World, step: string): World {
 
 function withStore(before: World, store: Store): World {
   if (before.etcd.leader === undefined) throw new Error('the cluster accepts no write')
-  const world = copyOf(before)
+  const world = copyWorld(before)
   world.etcd.store = store
   settle(unwatched(world))
   return world
 }
 
-function withEdit(world: World, place: RegExp, replacement: string): World {
+function withEdit(world: World, pattern: RegExp, replacement: string): World {
   const { text = '', mode = 0 } = world.controller.get('inventory.ts') ?? {}
-  const edited = { text: text.replace(place, replacement), mode }
+  const edited = { text: text.replace(pattern, replacement), mode }
   return { ...world, controller: new Map(world.controller).set('inventory.ts', edited) }
 }

@@ -36,8 +36,8 @@ function withNetwork(world: World, choices: Choice[]): Choice[] {
   const blocked = blockedMachine(world)
   if (blocked === undefined) return choices
   const stopped = world.machines.filter(({ data, process }) => data && !process)
-  const isLinked = (own: Machine): boolean =>
-    world.machines.every((other) => !isBlocked(own, other) && !isBlocked(other, own))
+  const isLinked = (machine: Machine): boolean =>
+    world.machines.every((other) => !isBlocked(machine, other) && !isBlocked(other, machine))
   // `start` also waits for running members, and fails for one that is cut off from the leader.
   const canStart =
     stopped.length > 0 && stopped.every(isLinked) && (world.etcd.leader === undefined || areAllLed(world))

@@ -34,19 +34,19 @@ export async function runStep(site: Site, logs: string, name: string, args: read
     env: { ...process.env, ...site.env, TRIAL_COST: `${base}.json` },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
-  const found: Pick<Step, 'servesAfter' | 'silentSeconds'> = { silentSeconds: 0 }
+  const timings: Pick<Step, 'servesAfter' | 'silentSeconds'> = { silentSeconds: 0 }
   let last = 0
   for (const input of [child.stdout, child.stderr])
     createInterface({ input }).on('line', (line) => {
       appendFileSync(`${base}.log`, `${now().toFixed(1).padStart(6)} ${line}\n`)
-      if (line.includes('the cluster serves')) found.servesAfter ??= now()
+      if (line.includes('the cluster serves')) timings.servesAfter ??= now()
       if (line.includes('still running after')) return
-      found.silentSeconds = Math.max(found.silentSeconds, now() - last)
+      timings.silentSeconds = Math.max(timings.silentSeconds, now() - last)
       last = now()
     })
   const loads = loadavg().slice(0, 1)
   const timer = setInterval(() => loads.push(loadavg()[0] ?? 0), 5000)
   const [code] = (await once(child, 'close').finally(() => clearInterval(timer))) as [number | null]
   const cost = existsSync(`${base}.json`) ? (JSON.parse(readFileSync(`${base}.json`, 'utf8')) as Partial<Step>) : {}
-  return { name, code, seconds: now(), load: median(loads), ...found, ...cost }
+  return { name, code, seconds: now(), load: median(loads), ...timings, ...cost }
 }

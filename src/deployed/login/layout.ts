@@ -17,19 +17,23 @@ export function loginLayoutOf({ service }: Pick<Cluster, 'service'>): LoginLayou
   return { dir, program: `${dir}/etcdctl-as-root`, password: `${dir}/password`, previous: `${dir}/password.previous` }
 }
 
-/** Until the last stage of `tls enable`, the hosts' etcdctl speaks http. */
+/**
+ * Whether etcdctl on the hosts logs in with its certificate. Until the last stage of `tls enable`, it uses http and
+ * cannot.
+ */
 export function logsInByCertificate({ tls }: Pick<Cluster, 'tls'>): boolean {
   return tls.mode === 'mutual' && tls.clientCertAuth !== false && tls.plain?.clients !== true
 }
 
-/** A certificate is preferred, as it also works without quorum. */
+/** Whether the hosts need root's password. A login by certificate is preferred, as it also works without quorum. */
 export function needsPassword(cluster: Pick<Cluster, 'tls' | 'auth'>): boolean {
   return cluster.auth?.root !== undefined && !logsInByCertificate(cluster)
 }
 
 /**
- * With a password, our scripts try each call without a login first, and etcd counts that as a refusal. A backup job or
- * another command may run at any time, but makes few calls, as each is a process.
+ * The number of refused requests that our own scripts may cause. With a password, they try each call without a login
+ * first, which etcd counts as a refusal. A backup job or another command may run at any time, but makes few calls, as
+ * each call is a process.
  */
 export const maxOwnRefusals = 20
 

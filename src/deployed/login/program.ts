@@ -5,7 +5,9 @@ import { layoutOf } from '../layout.ts'
 import { managedHeader } from '../service/unit.ts'
 import { loginLayoutOf } from './layout.ts'
 
-/** The text of the program that stands in for etcdctl. `lent`: further files with passwords to try. */
+/**
+ * The text of the script that runs etcdctl as etcd's root user. `lent` has the paths of further password files to try.
+ */
 export function loginProgram(cluster: Cluster, lent: readonly string[] = []): string {
   const { password, previous } = loginLayoutOf(cluster)
   const files = [password, ...lent, previous].join(' ')

@@ -1,19 +1,21 @@
 import { createHash } from 'node:crypto'
 
 import type { HostCluster, Node } from '#inventory/model.ts'
+import { firstUnitText, firstUnitVariants } from '#migrations/first-unit.ts'
 
 /**
  * Returns the value of DEPLOYED_UNIT, a variable in the environment of each member. It identifies the settings of the
  * inventory in the member's unit: `up` restarts the member if they have changed. The value is the checksum of the unit
  * that the first release wrote for these settings. So it is the same for all releases, and a newer text of the unit
- * restarts no member.
+ * restarts no member. If a new setting of the inventory changes the unit, add the setting to the checksum, but only if
+ * it is set.
  */
 export function deployedUnit(
   cluster: HostCluster,
   node: Node,
   { systemd, running }: { systemd: number; running: string | undefined },
 ): string {
-  const [desired = '', ...others] = [systemd, ...systemdVersions].map((each) =>
+  const [desired = '', ...others] = [systemd, ...firstUnitVariants].map((each) =>
     checksumOf(firstUnitText(cluster, node, each)),
   )
   // systemd may have been upgraded since the member was started.
@@ -24,89 +26,4 @@ export function checksumOf(...texts: readonly string[]): string {
   const hash = createHash('sha256')
   for (const text of texts) hash.update(text)
   return hash.digest('hex').slice(0, 16)
-}
-
-/** The first release wrote different units for systemd below 231, below 239 and from 239 on. */
-const systemdVersions = [230, 231, 239]
-
-/**
- * The unit of the first release. Never change this text: that would restart every deployed member. If a new setting of
- * the inventory changes the unit, add the setting to the checksum, but only if it is set.
- */
-function firstUnitText({ name, paths, service }: HostCluster, node: Node, systemd: number): string {
-  const state = `/var/lib/etcd-deploy/${service.name}/ready`
-  const asRoot = systemd >= 231
-  const plus = asRoot ? '+' : ''
-  const wal = paths.wal === undefined ? [] : [paths.wal]
-  const directories = [paths.data, ...wal]
-  const tests = [
-    `-d ${paths.data}/member/snap`,
-    `-d ${paths.wal ?? `${paths.data}/member/wal`}${paths.wal === undefined ? '' : '/member'}`,
-  ]
-  const guard =
-    `[ ! -e ${state}/was-ready ] || { ${tests.map((test) => `[ ${test} ]`).join(' && ')}; } || ` +
-    `{ echo "etcd-deploy: refusing to start: this member was ready once, but its data is not in ${directories.join(' and ')}; ` +
-    `is a file system not mounted?" >&2; exit 1; }`
-  const systemCalls = `SystemCallFilter=@system-service
-SystemCallFilter=~@privileged @resources
-SystemCallErrorNumber=EPERM
-`
-  const dropIn =
-    service.dropIn.length === 0 ? '' : `\n# From service.dropIn of the inventory:\n${service.dropIn.join('\n')}\n`
-  return `# Managed by etcd-deploy for cluster ${name}; changes made here are drift and will be undone.
-[Unit]
-Description=etcd member ${node.name} of cluster ${name}
-Documentation=https://etcd.io/docs/
-Wants=network-online.target
-After=network-online.target time-sync.target
-RequiresMountsFor=${directories.join(' ')}
-
-[Service]
-Type=notify
-User=${service.user}
-Group=${service.group}
-EnvironmentFile=${paths.config}/etcd.env
-# A member that was ready once and finds no data would join again as a blank one, and data would silently diverge.
-ExecStartPre=${plus}/bin/sh -c '${guard}'
-ExecStart=${paths.bin}/etcd
-ExecStartPost=${plus}/bin/sh -c ': >> ${state}/was-ready'
-Restart=on-failure
-RestartSec=5
-# READY=1 comes with quorum only, which may take as long as the other members do.
-TimeoutStartSec=0
-LimitNOFILE=65536
-Nice=-10
-IOSchedulingClass=best-effort
-IOSchedulingPriority=2
-WorkingDirectory=/
-UMask=0077
-
-NoNewPrivileges=yes
-CapabilityBoundingSet=
-AmbientCapabilities=
-ProtectSystem=strict
-ReadWritePaths=${[...directories, ...(asRoot ? [] : [state])].join(' ')}
-ProtectHome=yes
-PrivateTmp=yes
-PrivateDevices=yes
-ProtectKernelTunables=yes
-ProtectKernelModules=yes
-ProtectKernelLogs=yes
-ProtectControlGroups=yes
-ProtectClock=yes
-ProtectHostname=yes
-ProtectProc=invisible
-ProcSubset=pid
-RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
-RestrictNamespaces=yes
-RestrictRealtime=yes
-RestrictSUIDSGID=yes
-LockPersonality=yes
-MemoryDenyWriteExecute=yes
-RemoveIPC=yes
-SystemCallArchitectures=native
-${systemd >= 239 ? systemCalls : ''}${dropIn}
-[Install]
-WantedBy=multi-user.target
-`
 }

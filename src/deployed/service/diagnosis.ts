@@ -4,6 +4,7 @@ import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { missingDataMessage } from './unit.ts'
 
+/** Why a member has failed to start, and what the user can do about it. */
 export interface Diagnosis {
   /** The code of the error, for the common causes. */
   code?: string | undefined
@@ -13,23 +14,26 @@ export interface Diagnosis {
 
 /**
  * Finds the cause of a failed start in the log of etcd and systemd. The result is only shown to the user, and no
- * decision may depend on it, as the wording of logs changes with each release. Pass the log through `withoutClients` first.
+ * decision may depend on it, as the wording of logs changes with each release. Remove the lines about clients from the
+ * log first, with `withoutClients`.
  */
-export function diagnose(journal: string, member: FailedMember): Diagnosis | undefined {
-  const found = table.find(({ pattern }) => pattern.test(journal))
-  if (found === undefined) return undefined
-  const { pattern, code, reason, next } = found
+export function diagnoseFailedStart(journal: string, member: FailedMember): Diagnosis | undefined {
+  const knownCause = knownCauses.find(({ pattern }) => pattern.test(journal))
+  if (knownCause === undefined) return undefined
+  const { pattern, code, reason, next } = knownCause
   return { code, reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
 }
 
 /**
- * The rule allows the whole directory, because trust in single files can end with the next upgrade. It has the number
- * 80, because fapolicyd's rules that deny begin at 90.
+ * Returns the shell command that adds a rule to fapolicyd, so that the programs in `bin` may run. The rule allows the
+ * whole directory, because trust in single files can end with the next upgrade. It has the number 80, because
+ * fapolicyd's rules that deny begin at 90.
  */
 export function allowInFapolicyd(bin: string): string {
   return `echo 'allow perm=any all : dir=${bin}/' >>/etc/fapolicyd/rules.d/80-etcd.rules && fagenrules && systemctl restart fapolicyd`
 }
 
+/** The facts about the member on which the advice depends. */
 export interface FailedMember {
   name: string
   /** The other members have quorum without it, so that it can be removed and added again. Undefined if unknown. */
@@ -38,7 +42,7 @@ export interface FailedMember {
   isNew?: boolean
 }
 
-interface Entry {
+interface KnownCause {
   pattern: RegExp
   code?: string
   reason: string
@@ -49,7 +53,7 @@ interface Entry {
 /**
  * Advises `member replace` only if the other members have quorum. Otherwise this member's data may be the best copy.
  */
-function replaceIt({ name, canBeReplaced, isNew }: FailedMember): string {
+function replacementAdvice({ name, canBeReplaced, isNew }: FailedMember): string {
   if (isNew === true && canBeReplaced === true) return 'check the disk of its host (`dmesg`), as this member is new'
   const replace = `let it copy the data of the others: ${suggest`member replace ${name}`}`
   const recover = `If they cannot be repaired, form a new cluster with the data that is left: ${suggest`recover`}`
@@ -58,19 +62,23 @@ function replaceIt({ name, canBeReplaced, isNew }: FailedMember): string {
   return canBeReplaced ? replace : `keep its data, as the others have no quorum. ${recover}`
 }
 
-/** The ports of a new member were checked just before its start, but only with small packets. */
-function restoreLinks({ isNew }: FailedMember): string {
+/**
+ * The advice if a member cannot reach its peers. For a new member it suspects the MTU, as the preflight has just
+ * checked the ports, but only with small packets.
+ */
+function peerLinkAdvice({ isNew }: FailedMember): string {
   const mtu = `the network may drop large packets: compare the MTU of the hosts and of the way between them; ${suggest`diagnose`} looks for other causes`
   if (isNew === true) return mtu
   return `check that the peer port is open between all members, in both directions, and that the other members have started. If so, ${mtu}`
 }
 
-const table: Entry[] = [
+/** The first match wins, so the general patterns come last. */
+const knownCauses: KnownCause[] = [
   {
     pattern: new RegExp(missingDataMessage),
     code: 'data-missing',
     reason: 'the member was ready before, but its data is gone',
-    next: (member) => `mount the missing file system. If the data is lost, ${replaceIt(member)}`,
+    next: (member) => `mount the missing file system. If the data is lost, ${replacementAdvice(member)}`,
   },
   {
     pattern: /oom-kill|killed by the OOM killer/,
@@ -121,24 +129,25 @@ const table: Entry[] = [
       /Page expected to be|page \d+ already freed|failed to get all reachable pages|invalid database|checksum error|file size too small|crc mismatch|unexpected fault address/,
     code: 'data-damaged',
     reason: 'its data is damaged',
-    next: replaceIt,
+    next: replacementAdvice,
   },
   {
     pattern: /tocommit\(\d+\) is out of range/,
     code: 'data-damaged',
     reason: 'its data is too old, for example from a backup or a snapshot of its virtual machine',
-    next: replaceIt,
+    next: replacementAdvice,
   },
   {
     pattern: /failed to (find|recover).*(database snapshot|backend)|database snapshot file/i,
     code: 'data-damaged',
     reason: 'a part of its data is missing',
-    next: replaceIt,
+    next: replacementAdvice,
   },
   {
     pattern: /found data inconsistency with peers/,
     reason: 'its data differs from that of other members',
-    next: (member) => `compare the members: ${suggest`status --deep`}. If the others agree, ${replaceIt(member)}`,
+    next: (member) =>
+      `compare the members: ${suggest`status --deep`}. If the others agree, ${replacementAdvice(member)}`,
   },
   {
     pattern: /has been permanently removed from the cluster/,
@@ -199,7 +208,7 @@ const table: Entry[] = [
       /member count is unequal|cluster ID mismatch|member .* has already been bootstrapped|unmatched member while checking PeerURLs/i,
     code: 'cluster-mismatch',
     reason: "the data is another cluster's, or the cluster has other URLs for this member",
-    // Both sides log the mismatch, so without a quorum this member may be the one with the original data.
+    // Both members log the mismatch, so without a quorum this member may be the one with the original data.
     next: ({ canBeReplaced }) =>
       `compare \`etcdctl member list\` with the inventory; ${canBeReplaced ? 'move data of another cluster away first' : 'keep its data unless the others have a quorum, as they may be the ones that differ'}`,
   },
@@ -250,6 +259,6 @@ const table: Entry[] = [
       /connection refused|i\/o timeout|no route to host|waiting for .* peers|dial tcp|prober detected unhealthy status|connect: /i,
     code: 'peers-unreachable',
     reason: 'it does not reach its peers, or they do not reach it',
-    next: restoreLinks,
+    next: peerLinkAdvice,
   },
 ]

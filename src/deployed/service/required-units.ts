@@ -15,12 +15,12 @@ export function requiredUnits(cluster: Cluster): string[] {
   const installed = featureFiles()
     .flatMap((files) => files.list(cluster))
     .flatMap((file) => (file.kind === 'text' && file.isDesired ? basename(file.path) : []))
-  const own = new Set([`${cluster.service.name}.service`, ...installed])
-  return [...new Set(named)].filter((unit) => plainName.test(unit) && !own.has(unit))
+  const managedUnits = new Set([`${cluster.service.name}.service`, ...installed])
+  return [...new Set(named)].filter((unit) => plainName.test(unit) && !managedUnits.has(unit))
 }
 
 /**
- * systemd ignores invalid names, makes up devices and slices when they are needed, and completes specifiers and
- * templates in a way that `systemctl` cannot be asked for.
+ * Matches the unit names whose existence can be checked. systemd ignores invalid names, creates devices and slices on
+ * demand, and expands specifiers and templates in a way that `systemctl` cannot reproduce.
  */
 const plainName = /^[\w:.\\-]+(@[\w:.\\@-]+)?\.(service|socket|target|mount|automount|swap|timer|path|scope)$/

@@ -8,19 +8,19 @@ export interface UnitLine {
 export function serviceLines(text: string): UnitLine[] {
   const lines: UnitLine[] = []
   let section = ''
-  let begun = ''
+  let continued = ''
   // The empty line ends a last line that has a backslash.
   for (const line of [...text.replace(/^\uFEFF/, '').split(/\r\n|\n\r|[\r\n]/), '']) {
     if (/^\s*[#;]/.test(line)) continue
-    const whole = begun + line
-    begun = ''
+    const logicalLine = continued + line
+    continued = ''
     if (line.replaceAll('\\\\', '').endsWith('\\')) {
-      begun = `${whole.slice(0, -1)} `
+      continued = `${logicalLine.slice(0, -1)} `
       continue
     }
-    const header = /^\s*\[(.*)\]\s*$/.exec(whole)?.[1]
+    const header = /^\s*\[(.*)\]\s*$/.exec(logicalLine)?.[1]
     if (header !== undefined) section = header
-    const [, key, value = ''] = /^\s*([A-Za-z][A-Za-z0-9]*)\s*=\s*(.*?)\s*$/.exec(whole) ?? []
+    const [, key, value = ''] = /^\s*([A-Za-z][A-Za-z0-9]*)\s*=\s*(.*?)\s*$/.exec(logicalLine) ?? []
     if (section === 'Service' && key !== undefined) lines.push({ key, value })
   }
   return lines
@@ -34,7 +34,7 @@ export function isDependency(line: string): boolean {
 }
 
 /** Splits a value into words as systemd does, with its quotes and escapes. */
-export function wordsOf(value: string): string[] {
+export function unitWords(value: string): string[] {
   const words = value.match(/(?:"(?:\\.|[^"\\])*"|'(?:\\.|[^'\\])*'|\\.|[^\s"'\\])+/g) ?? []
   return words.map((word) =>
     word.replaceAll(
@@ -47,7 +47,7 @@ export function wordsOf(value: string): string[] {
 
 /** `A=1 "B=two words"`: variables and their values. */
 export function variablesOf(value: string): [string, string][] {
-  return wordsOf(value).flatMap((word): [string, string][] => {
+  return unitWords(value).flatMap((word): [string, string][] => {
     const at = word.indexOf('=')
     return at > 0 ? [[word.slice(0, at), word.slice(at + 1)]] : []
   })

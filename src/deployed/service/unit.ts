@@ -5,23 +5,29 @@ import { layoutOf, walDirOf } from '../layout.ts'
 import { logLines } from './sandbox.ts'
 import { isDependency } from './unit-lines.ts'
 
-/** First line of every file that etcd-deploy manages. Other files on a host are recognised because they lack it. */
+/** The first line of every file that etcd-deploy manages, which tells these files from all others on a host. */
 export function managedHeader(cluster: Cluster): string {
   return `# Managed by etcd-deploy for cluster ${cluster.name}; changes made here are drift and will be undone.`
 }
 
 /**
- * Returns the systemd unit of one member, for the systemd version of its host. A new text takes effect at the next
- * restart of the member, but `up` does not restart it for that: see deployed-unit.ts. After a change of this text,
- * raise the revision in written-by.ts.
+ * Returns the systemd unit of one member. `systemd` is the version on its host.
+ *
+ * If you change this template, raise the revision in written-by.ts. A deployed member gets the new text at its next
+ * restart, as `up` does not restart it only for that (see deployed-unit.ts).
  */
 export function unitText(cluster: HostCluster, node: Node, systemd: number): string {
   const { paths, service } = cluster
-  const at = layoutOf(cluster)
-  const own = marksAsRoot(systemd)
-  const plus = own ? '+' : ''
+  const layout = layoutOf(cluster)
+  const runsHooksAsRoot = canRunHooksAsRoot(systemd)
+  // With this prefix, systemd runs a command as root and outside the sandbox.
+  const asRoot = runsHooksAsRoot ? '+' : ''
   const capabilities = opensLowPort(node) ? 'CAP_NET_BIND_SERVICE' : ''
-  const writable = [paths.data, ...(paths.wal === undefined ? [] : [paths.wal]), ...(own ? [] : [at.readyDir])]
+  const writable = [
+    paths.data,
+    ...(paths.wal === undefined ? [] : [paths.wal]),
+    ...(runsHooksAsRoot ? [] : [layout.readyDir]),
+  ]
   return `${managedHeader(cluster)}
 [Unit]
 Description=etcd member ${node.name} of cluster ${cluster.name}
@@ -34,11 +40,11 @@ RequiresMountsFor=${[paths.data, ...(paths.wal === undefined ? [] : [paths.wal])
 Type=notify
 User=${service.user}
 Group=${service.group}
-EnvironmentFile=${at.env}
+EnvironmentFile=${layout.env}
 ${withoutProxies(cluster)}# A member that was ready once and finds no data would join again as a blank one, and data would silently diverge.
-ExecStartPre=${plus}/bin/sh -c '${missingDataGuard(cluster)}'
-ExecStart=${at.etcd}
-ExecStartPost=${plus}/bin/sh -c ': >> ${at.wasReady}'
+ExecStartPre=${asRoot}/bin/sh -c '${missingDataGuard(cluster)}'
+ExecStart=${layout.etcd}
+ExecStartPost=${asRoot}/bin/sh -c ': >> ${layout.wasReady}'
 Restart=on-failure
 RestartSec=5
 # READY=1 comes with quorum only, which may take as long as the other members do.
@@ -73,29 +79,33 @@ LockPersonality=yes
 MemoryDenyWriteExecute=yes
 RemoveIPC=yes
 SystemCallArchitectures=native
-${systemd >= groupsOfSystemCalls ? systemCallFilter + rotationCalls(node) : ''}${ownLines(cluster)}
+${systemd >= minSystemdForCallGroups ? systemCallFilter + logRotationCalls(node) : ''}${dropInLines(cluster)}
 [Install]
 WantedBy=multi-user.target
 `
 }
 
 /**
- * Whether systemd can check the data and write the file `was-ready` as root (`+`). Then etcd cannot change that file,
- * and each start needs two sandboxes less.
+ * Whether this systemd knows the prefix `+`, which runs a command as root. The unit uses it to check the data before a
+ * start, and to write the marker file `was-ready` after it. etcd then cannot change that file, and systemd need not set
+ * up a sandbox for these two commands.
  */
-export function marksAsRoot(systemd: number): boolean {
+export function canRunHooksAsRoot(systemd: number): boolean {
   return systemd >= 231
 }
 
 /** systemd below 239 does not know the group @system-service. Without it, the filter would kill etcd. */
-const groupsOfSystemCalls = 239
+const minSystemdForCallGroups = 239
 const systemCallFilter = `SystemCallFilter=@system-service
 SystemCallFilter=~@privileged @resources
 SystemCallErrorNumber=EPERM
 `
 
-/** etcd gives each new log file the owner of the previous one. If that call is denied, it compresses no file. */
-function rotationCalls({ settings }: Node): string {
+/**
+ * Allows chown if etcd rotates its log: it gives each new file the owner of the previous one, and compresses no file if
+ * that call is denied.
+ */
+function logRotationCalls({ settings }: Node): string {
   return settings['enable-log-rotation'] === 'true' ? 'SystemCallFilter=@chown\n' : ''
 }
 
@@ -110,7 +120,7 @@ function withoutProxies({ service: { dropIn } }: Cluster): string {
   return `Environment=${names.map((name) => `${name}=`).join(' ')}\nUnsetEnvironment=${names.join(' ')}\n`
 }
 
-/** etcd exits if it cannot lock its database in memory. */
+/** Whether etcd locks its database in memory. It then needs an unlimited `LimitMEMLOCK`, as it exits if that fails. */
 function locksMemory({ settings }: Node): boolean {
   return settings['memory-mlock'] === 'true' || settings['experimental-memory-mlock'] === 'true'
 }
@@ -120,9 +130,10 @@ function opensLowPort(node: Node): boolean {
   return listenersOf(node).some(({ port }) => port < 1024)
 }
 
-function ownLines(cluster: Cluster): string {
+function dropInLines(cluster: Cluster): string {
   const { dropIn } = cluster.service
-  // The lines keep their order, so that `adopt` can read the same list back.
+  // Dependencies such as `After=` belong in [Unit], and all other lines in [Service]. Insert a header wherever the kind
+  // changes instead of sorting the lines, so that `adopt` can read the same list back.
   const lines = dropIn.flatMap((line, index) => {
     if (isDependency(line) === isDependency(dropIn[index - 1] ?? '')) return [line]
     return [isDependency(line) ? '[Unit]' : '[Service]', line]
@@ -135,13 +146,13 @@ export const missingDataMessage = 'etcd-deploy: refusing to start: this member w
 
 function missingDataGuard(cluster: HostCluster): string {
   const { data, wal } = cluster.paths
-  const at = layoutOf(cluster)
-  // Without its log, etcd would start as an empty member with a vote. Check for files, as a deletion can leave empty
+  const layout = layoutOf(cluster)
+  // Without its WAL, etcd would start as an empty member with a vote. Check for files, as a deletion can leave empty
   // directories.
-  const hasLog = `ls ${walDirOf(cluster) ?? `${data}/member/wal`}/*.wal >/dev/null 2>&1`
+  const hasWal = `ls ${walDirOf(cluster) ?? `${data}/member/wal`}/*.wal >/dev/null 2>&1`
   const where = wal === undefined ? data : `${data} and ${wal}`
   return (
-    `[ ! -e ${at.wasReady} ] || { [ -d ${data}/member/snap ] && ${hasLog}; } || ` +
+    `[ ! -e ${layout.wasReady} ] || { [ -d ${data}/member/snap ] && ${hasWal}; } || ` +
     `{ echo "${missingDataMessage} ${where}; is a file system not mounted?" >&2; exit 1; }`
   )
 }

@@ -1,7 +1,7 @@
 import { ownVersion } from '#base/own-version.ts'
 
 /** The etcd-deploy that wrote a file. Two builds can share a version, so the revision decides which is newer. */
-export interface Writer {
+export interface WriterVersion {
   version: string
   revision: number
 }
@@ -13,26 +13,26 @@ export interface Writer {
 const revision = 11
 
 /** The etcd-deploy that runs now. */
-export const thisWriter: Writer = { version: ownVersion(), revision }
+export const thisWriter: WriterVersion = { version: ownVersion(), revision }
 
 /**
- * Adds a line with the writer to a text. That line alone is no drift: if nothing else differs, the text on the host
- * stays, and still names the etcd-deploy that changed it last. Only the line of a newer revision is replaced, with the
- * user's consent, as each later run would ask for it again.
+ * Adds a line that names this etcd-deploy to the text of a file. A difference in that line alone is no drift, so the
+ * host's text is then kept. The exception is a line of a newer revision, which is replaced once the user has agreed:
+ * otherwise each later run would ask again.
  */
 export function namingWriter(before: string | undefined, textBy: (writerLine: string) => string): string {
-  const own = lineFor(thisWriter)
-  if (before === undefined) return textBy(own)
+  const currentLine = lineFor(thisWriter)
+  if (before === undefined) return textBy(currentLine)
   const writer = writerOf(before)
-  const kept = writer === undefined ? textBy(own).replace(`${own}\n`, '') : textBy(lineFor(writer))
-  return kept === before && (writer?.revision ?? 1) <= revision ? kept : textBy(own)
+  const kept = writer === undefined ? textBy(currentLine).replace(`${currentLine}\n`, '') : textBy(lineFor(writer))
+  return kept === before && (writer?.revision ?? 1) <= revision ? kept : textBy(currentLine)
 }
 
-export function writerOf(text: string): Writer | undefined {
+export function writerOf(text: string): WriterVersion | undefined {
   const [, version, digits] = /^# Written by etcd-deploy (\S+), revision (\d+)\.$/m.exec(text) ?? []
   return version === undefined ? undefined : { version, revision: Number(digits) }
 }
 
-function lineFor(writer: Writer): string {
+function lineFor(writer: WriterVersion): string {
   return `# Written by etcd-deploy ${writer.version}, revision ${writer.revision}.`
 }

@@ -4,7 +4,8 @@ import type { Field } from './protobuf.ts'
 /** One request that changes a user or a role. `type`: 0 to read, 1 to write, 2 for both. */
 export type AuthChange =
   | { method: 'RoleAdd' | 'RoleDelete' | 'UserDelete'; name: string }
-  | { method: 'UserAdd'; name: string; password: Secret | undefined }
+  /** etcd 3.3 has no users without a password: it would accept the empty one. */
+  | { method: 'UserAdd'; name: string; password: Secret }
   | { method: 'UserGrantRole' | 'UserRevokeRole'; name: string; role: string }
   | { method: 'RoleGrantPermission' | 'RoleRevokePermission'; name: string; type: number; key: Buffer; end: Buffer }
 
@@ -13,7 +14,8 @@ export function authRequest(change: AuthChange): Field[] {
   // oxfmt-ignore
   switch (change.method) {
     case 'UserAdd':
-      return [name, change.password === undefined ? [3, [[1, true]]] : [2, Buffer.from(change.password.reveal())]]
+      // etcd 3.4.0 to 3.4.3 drop a password that comes without options.
+      return [name, [2, Buffer.from(change.password.reveal())], [3, []]]
     case 'UserGrantRole':
     case 'UserRevokeRole':
       return [name, [2, Buffer.from(change.role)]]

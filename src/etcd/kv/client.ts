@@ -1,6 +1,6 @@
 import type { Secret } from '#base/secret.ts'
 import { authRequest, type AuthChange } from './auth-changes.ts'
-import { failedWith, KvError, reasonOf } from './errors.ts'
+import { failedWith, KvError, kvReason } from './errors.ts'
 import type { Call, Grpc } from './grpc.ts'
 import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'
 import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
@@ -13,9 +13,12 @@ import {
   type KeyValue,
   type Transaction,
 } from './model.ts'
-import type { Field, Message } from './protobuf.ts'
+import type { Field, ProtobufMessage } from './protobuf.ts'
 
-/** Calls etcd's API for keys, leases and users. etcd applies overlapping calls in any order. Failures are `KvError`s. */
+/**
+ * Calls etcd's API for keys, leases and users. etcd applies overlapping calls in any order. Failures are `KvError`s.
+ * The small numbers in requests (`[1, key]`) and answers (`.number(3)`) are the field numbers of etcd's rpc.proto.
+ */
 export class KvClient {
   readonly #grpc: Grpc
   readonly #passwords: readonly Secret<Uint8Array>[]
@@ -32,17 +35,19 @@ export class KvClient {
   }
 
   async range(range: KeyRange, options: RangeOptions = {}): Promise<RangeAnswer> {
-    const mostBytes = (options.limit ?? 0) > 1 ? { mostBytes: 8 * pageBytes } : {}
+    // Only a request for several keys gets a size limit, because only that can be repeated with fewer keys.
+    const sizeLimit = (options.limit ?? 0) > 1 ? { mostBytes: maxAnswerBytes } : {}
     const request = rangeRequest(range, options)
-    return rangeAnswer(await this.#call({ method: 'KV/Range', what: 'read keys', request, ...mostBytes }))
+    return rangeAnswer(await this.#call({ method: 'KV/Range', what: 'read keys', request, ...sizeLimit }))
   }
 
   /** Reads single keys with one request. etcd accepts as many as `max-txn-ops`. */
   async getAll(keys: readonly Buffer[]): Promise<KeyValue[]> {
-    // The guard never holds.
+    // Use a comparison that always fails, so that the transaction runs its `otherwise` branch, which reads the keys.
     const guards = [{ key: allKeys.key, modRevision: Number.MAX_SAFE_INTEGER }]
     const request = txnRequest({ guards, writes: [], otherwise: keys })
-    return txnAnswer(await this.#call({ method: 'KV/Txn', what: 'read keys', request, mostBytes: 8 * pageBytes })).found
+    return txnAnswer(await this.#call({ method: 'KV/Txn', what: 'read keys', request, mostBytes: maxAnswerBytes }))
+      .found
   }
 
   /** The newest revision and the ID of the cluster. */
@@ -52,36 +57,44 @@ export class KvClient {
 
   /**
    * Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. For each
-   * page, etcd counts all keys up to the end of the request, so a large range is read in parts that end earlier.
+   * page, etcd also counts all keys up to the end of the requested range, which is slow for a large one. So such a
+   * range is split by key prefix into parts, and each request ends with its part.
    */
   async *pages(range: KeyRange, options: Pick<RangeOptions, 'revision' | 'keysOnly'> = {}): AsyncGenerator<KeyValue[]> {
-    let [key, limit, revision] = [range.key, 16, options.revision]
-    /** The ends of the parts that contain `key`, the nearest last. */
-    const ends: Buffer[] = []
+    let key = range.key
+    let limit = keysInFirstPage
+    let revision = options.revision
+    /** Parts are nested. These are the ends of those that contain `key`, the innermost last. */
+    const partEnds: Buffer[] = []
     for (;;) {
-      const end = ends.at(-1)
+      const end = partEnds.at(-1)
       const part = { ...range, key, ...(end && { end }) }
       const page = await this.range(part, { ...options, revision, limit }).catch((error: unknown) => {
         if (!failedWith(error, 'answer-too-large') || limit === 1) throw error
       })
+      // The answer was too large: ask again for fewer keys.
       if (page === undefined) {
-        limit = Math.ceil(limit / 8)
+        limit = Math.ceil(limit / limitFactor)
         continue
       }
       revision ??= page.revision
       const last = page.kvs.at(-1)
       if (last !== undefined) yield page.kvs
+      // This part is complete: continue in the enclosing one, if there is any.
       if (last === undefined || !page.more) {
         if (end === undefined) return
         key = end
-        ends.pop()
+        partEnds.pop()
         continue
       }
+      // A zero byte at the end gives the smallest key that follows the last one.
       key = Buffer.concat([last.key, Buffer.of(0)])
-      const nearer = page.count > mostInPart ? nearerEnd(part, last.key) : undefined
-      if (nearer !== undefined) ends.push(nearer)
+      // Too many keys remain in this part, so start a smaller part within it.
+      const nearer = page.count > maxKeysPerPart ? nearerEnd(part, last.key) : undefined
+      if (nearer !== undefined) partEnds.push(nearer)
       const sizeBytes = page.kvs.reduce((sum, each) => sum + each.key.length + each.value.length, 0)
-      limit = Math.min(mostInPage, 8 * limit, Math.ceil((limit * pageBytes) / sizeBytes))
+      // Aim at `pageBytes` for the next page, assuming that its keys are as large as these.
+      limit = Math.min(maxKeysPerPage, limitFactor * limit, Math.ceil((limit * pageBytes) / sizeBytes))
     }
   }
 
@@ -97,12 +110,13 @@ export class KvClient {
   }
 
   /**
-   * Reads all changes of these revisions, in their order, and never splits a revision. It watches all keys, because
-   * only then the last revision is certain to appear and show the end.
+   * Yields all changes from revision `from` to `to` in order; a batch never splits a revision. It watches all keys,
+   * because a narrower watch might get no event for the revision `to`, and would then never end.
    */
   async *events(from: number, to: number): AsyncGenerator<KeyEvent[]> {
     if (from > to) return
-    // A watch cannot be repeated after a login, so log in before it.
+    // `#call` logs in when etcd asks for it, but the watch bypasses `#call`. So make a cheap call first, to get a
+    // token.
     await this.head()
     const call = { method: 'Watch/Watch', what: 'read the history', request: watchRequest(allKeys, from) }
     for await (const answer of this.#grpc.answers({ ...call, token: await this.#token, staysOpen: true })) {
@@ -110,7 +124,7 @@ export class KvClient {
       const facts = { host: this.#grpc.host, tried: call.what }
       if (compacted > 0)
         throw new KvError({ ...facts, reason: 'compacted', compacted, answered: `compacted at revision ${compacted}` })
-      if (refusal !== undefined) throw new KvError({ ...facts, reason: reasonOf(0, refusal), answered: refusal })
+      if (refusal !== undefined) throw new KvError({ ...facts, reason: kvReason(0, refusal), answered: refusal })
       const wanted = events.filter(({ modRevision }) => modRevision <= to)
       if (wanted.length > 0) yield wanted
       if ((events.at(-1)?.modRevision ?? 0) >= to) return
@@ -163,22 +177,36 @@ export class KvClient {
     await this.#auth(change.method, 'change users and roles', authRequest(change))
   }
 
-  #auth(method: string, what: string, request: readonly Field[] = []): Promise<Message> {
+  /** Tests a password. This client keeps its own login. */
+  async acceptsLogin(user: string, password: Secret): Promise<boolean> {
+    // oxfmt-ignore
+    const request: Field[] = [[1, Buffer.from(user)], [2, Buffer.from(password.reveal())]]
+    try {
+      await this.#grpc.one({ method: 'Auth/Authenticate', what: `log in as ${user}`, request })
+      return true
+    } catch (error) {
+      if (failedWith(error, 'login-rejected')) return false
+      throw error
+    }
+  }
+
+  #auth(method: string, what: string, request: readonly Field[] = []): Promise<ProtobufMessage> {
     return this.#call({ method: `Auth/${method}`, what, request })
   }
 
-  #lease(method: string, what: string, request: readonly Field[]): Promise<Message> {
+  #lease(method: string, what: string, request: readonly Field[]): Promise<ProtobufMessage> {
     return this.#call({ method: `Lease/${method}`, what, request })
   }
 
   /** Logs in only if etcd asks for it, and again after the token has expired. */
-  async #call(call: Call): Promise<Message> {
-    const used = this.#token
+  async #call(call: Call): Promise<ProtobufMessage> {
+    const usedToken = this.#token
     try {
-      return await this.#grpc.one({ ...call, token: await used })
+      return await this.#grpc.one({ ...call, token: await usedToken })
     } catch (error) {
       if (!failedWith(error, 'login-needed') || this.#passwords.length === 0) throw error
-      if (this.#token === used) this.#token = this.#logIn()
+      // An overlapping call may have started a new login already.
+      if (this.#token === usedToken) this.#token = this.#logIn()
       return this.#grpc.one({ ...call, token: await this.#token })
     }
   }
@@ -197,16 +225,26 @@ export class KvClient {
         if (!failedWith(error, 'login-rejected')) break
       }
     }
+    // Forget the failed login, so that the next call tries again.
     this.#token = undefined
     throw failure
   }
 }
 
+/** The size at which pages aim. An answer above `maxAnswerBytes` is rejected. */
 const pageBytes = 4 * 2 ** 20
-const mostInPage = 1000
-const mostInPart = 16 * mostInPage
+const maxAnswerBytes = 8 * pageBytes
+const keysInFirstPage = 16
+/** The number of keys per page shrinks by this factor after a too large answer, and grows by at most this factor. */
+const limitFactor = 8
+const maxKeysPerPage = 1000
+/** A part of a range with more keys than this is split further. */
+const maxKeysPerPart = 16 * maxKeysPerPage
 
-/** The end of the shortest prefix of the key that ends within the range. */
+/**
+ * Returns an earlier end for the range: that of the shortest prefix of `key` whose keys end inside the range. For the
+ * key `/registry/a` in the range from `/` to `0`, that prefix is `/r`, and the end is `/s`.
+ */
 function nearerEnd(range: KeyRange, key: Buffer): Buffer | undefined {
   for (let length = 1; length <= key.length; length++) {
     const { end } = prefixRange(key.subarray(0, length))

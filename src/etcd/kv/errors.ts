@@ -16,7 +16,7 @@ export type KvReason =
   | 'answer-too-large'
   | 'other'
 
-export interface Failure {
+export interface KvFailure {
   host: string
   tried: string
   reason: KvReason
@@ -30,7 +30,7 @@ export class KvError extends DeployError {
   readonly reason: KvReason
   readonly compacted: number | undefined
 
-  constructor({ reason, compacted, ...facts }: Failure) {
+  constructor({ reason, compacted, ...facts }: KvFailure) {
     const message = messages[reason] ?? 'etcd has rejected a request'
     const next =
       reason === 'no-space' ? `free space: ${suggest`space --reclaim`}` : `check the cluster: ${suggest`status`}`
@@ -44,13 +44,17 @@ export function failedWith(error: unknown, ...reasons: KvReason[]): error is KvE
   return error instanceof KvError && reasons.includes(error.reason)
 }
 
-/** Many errors share a gRPC status, so the text decides. The texts are part of etcd's API: its client does the same. */
-export function reasonOf(status: number, text: string): KvReason {
+/**
+ * Classifies an error by its text, because many errors share a gRPC status. etcd's own client also compares these
+ * texts.
+ */
+export function kvReason(status: number, text: string): KvReason {
   const known = reasons.find(([pattern]) => pattern.test(text))
   return known?.[1] ?? (status === deadlineExceeded || status === unavailable ? 'unavailable' : 'other')
 }
 
-const [deadlineExceeded, unavailable] = [4, 14]
+const deadlineExceeded = 4
+const unavailable = 14
 
 const reasons: readonly [RegExp, KvReason][] = [
   [/required revision has been compacted/, 'compacted'],

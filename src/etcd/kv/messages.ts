@@ -1,6 +1,7 @@
-// The numbers of the fields are those of etcd's rpc.proto and kv.proto, which are the same from 3.3 to 3.7.
+// The numbers of the fields are those of etcd's rpc.proto and kv.proto, which are the same in all supported releases.
+// Not schemas of @bufbuild/protobuf: they would add 0.4 s, over 5 %, to a restore with a million keys.
 import type { KeyEvent, KeyRange, KeyValue, Transaction, Write } from './model.ts'
-import type { Field, Message } from './protobuf.ts'
+import type { Field, ProtobufMessage } from './protobuf.ts'
 
 export interface RangeOptions {
   /** Default: the newest revision. */
@@ -33,7 +34,7 @@ export function rangeRequest({ key, end }: KeyRange, options: RangeOptions = {})
   return [[1, key], [2, end], [3, options.limit], [4, options.revision], [8, options.keysOnly], [9, options.countOnly]]
 }
 
-export function rangeAnswer(answer: Message): RangeAnswer {
+export function rangeAnswer(answer: ProtobufMessage): RangeAnswer {
   const header = answer.message(1)
   return {
     revision: header.number(3),
@@ -45,6 +46,7 @@ export function rangeAnswer(answer: Message): RangeAnswer {
 }
 
 export function txnRequest({ guards = [], writes, otherwise = [] }: Transaction): Field[] {
+  // Field 2 of a comparison is its target, and the target 2 is the key's mod revision.
   const comparesModRevision: Field = [2, 2]
   // oxfmt-ignore
   return [
@@ -54,10 +56,10 @@ export function txnRequest({ guards = [], writes, otherwise = [] }: Transaction)
   ]
 }
 
-export function txnAnswer(answer: Message): TxnAnswer {
+export function txnAnswer(answer: ProtobufMessage): TxnAnswer {
   const succeeded = answer.number(2) === 1
-  const found = succeeded ? [] : answer.each(3, (each) => each.message(1).each(2, keyValueOf)).flat()
-  return { succeeded, revision: answer.message(1).number(3), found }
+  const readKeys = succeeded ? [] : answer.each(3, (each) => each.message(1).each(2, keyValueOf)).flat()
+  return { succeeded, revision: answer.message(1).number(3), found: readKeys }
 }
 
 export function watchRequest({ key, end }: KeyRange, from: number): Field[] {
@@ -65,7 +67,13 @@ export function watchRequest({ key, end }: KeyRange, from: number): Field[] {
   return [[1, [[1, key], [2, end], [3, from]]]]
 }
 
-export function watchAnswer(answer: Message): { events: KeyEvent[]; compacted: number; refusal: string | undefined } {
+export function watchAnswer(answer: ProtobufMessage): {
+  events: KeyEvent[]
+  /** The revision of the last compaction if the watch has asked for an older one, else 0. */
+  compacted: number
+  /** The reason, if etcd has cancelled the watch. */
+  refusal: string | undefined
+} {
   return {
     events: answer.each(11, (event) =>
       Object.assign(keyValueOf(event.message(2)), { type: event.number(1) === 1 ? 'delete' : 'put' } as const),
@@ -76,7 +84,7 @@ export function watchAnswer(answer: Message): { events: KeyEvent[]; compacted: n
 }
 
 /** etcd's database stores each revision of a key in this form, too. */
-export function keyValueOf(message: Message): KeyValue {
+export function keyValueOf(message: ProtobufMessage): KeyValue {
   return {
     key: message.bytes(1),
     createRevision: message.number(2),

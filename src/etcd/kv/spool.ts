@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { fill } from '../snapshot/file-bytes.ts'
 import { isInRange, type KeyRange, type KeyValue } from './model.ts'
 
+/** One key in a `KeySpool`: where its value is, and what else is known of it. */
 export interface SpooledKey {
   /** The position of the value in the file. */
   at: number
@@ -11,15 +12,19 @@ export interface SpooledKey {
   hasLease: boolean
 }
 
+/** The part of a `KeySpool` that is in memory. */
 export interface SpoolIndex {
   /** The names are in Latin-1, which keeps every byte and the order of etcd. */
   keys: Map<string, SpooledKey>
-  /** The last values that traced keys had before they were changed or deleted, the oldest first. */
+  /** The last values that keys had before a change or deletion, the oldest first. Only for the range `traced`. */
   earlier?: Map<string, SpooledKey[]>
   sizeBytes: number
 }
 
-/** The keys of one moment. Their values are in a file, because they can be larger than the memory of the controller. */
+/**
+ * A local copy of etcd's keys as they were at one revision. Only the index is in memory: the values are in a file,
+ * because they can be larger than the memory of this machine.
+ */
 export class KeySpool {
   readonly descriptor: number
   index: SpoolIndex = { keys: new Map(), sizeBytes: 0 }
@@ -66,11 +71,12 @@ export class KeySpool {
     return [this.index.earlier?.get(name) ?? [], this.index.keys.get(name) ?? []].flat()
   }
 
+  /** Remembers the present value of a traced key before it changes. Values with a lease are not remembered. */
   #trace(key: Buffer): void {
     if (this.#traced === undefined || !isInRange(this.#traced, key) || this.get(key)?.hasLease !== false) return
-    ;(this.index.earlier ??= new Map()).set(key.toString('latin1'), this.versions(key).slice(-mostVersions))
+    ;(this.index.earlier ??= new Map()).set(key.toString('latin1'), this.versions(key).slice(-maxVersions))
   }
 }
 
 /** Limits the memory for keys that are written all the time. */
-const mostVersions = 100
+const maxVersions = 100

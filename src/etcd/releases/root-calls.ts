@@ -1,4 +1,4 @@
-import { isSince } from '../settings/flags.ts'
+import { isSince } from './flags.ts'
 
 /** These releases check the permissions of more calls (CVE-2026-33413). A compaction then needs the role root. */
 export const morePermissionChecksSince = ['3.4.42', '3.5.28', '3.6.9']

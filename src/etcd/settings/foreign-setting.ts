@@ -1,6 +1,7 @@
+import { flags, type Flag } from '../releases/flags.ts'
 import { envName } from './env-line.ts'
-import { flags, type Flag } from './flags.ts'
 
+/** The verdict on a setting of etcd that is found on a host and does not come from the inventory. */
 export type ForeignSetting =
   | { kind: 'harmless' }
   /** The inventory could set it too. */
@@ -12,9 +13,11 @@ export type ForeignSetting =
 export function judgeForeignSetting(name: string, value: string): ForeignSetting {
   const flag = name.startsWith('ETCD_') ? flagsByVariable.get(name) : name
   const known = flag === undefined ? undefined : (flags as Readonly<Record<string, Flag>>)[flag]
-  // etcd ignores empty and unknown variables.
+  // etcd ignores empty and unknown variables, and the flags of its oldest versions, which share one reason with
+  // `snapshot`.
   if (flag === undefined || known === undefined || value === '' || known.refused === flags.snapshot.refused)
     return { kind: 'harmless' }
+  // `refused`: an inventory must not set the flag. `owned`: etcd-deploy sets it itself. Both hold the explanation.
   const why = known.refused ?? known.owned
   if (why === undefined) return { kind: 'setting', flag }
   const isOff = value === 'false' || (flag === 'proxy' && value === 'off')

@@ -6,14 +6,14 @@ type Values = Readonly<Record<string, string>>
  */
 export function unitWarnings(settings: Readonly<Record<string, unknown>>, values: Values): string[] {
   return Object.entries(values).flatMap(([name, value]) => {
-    // 0 selects the default, or turns the feature off.
+    // Check only values that were written as a bare number. This skips 0 too, which means the default or off.
     if (String(settings[name]).trim().replace(/^0+/, '') !== value) return []
-    const doubt = doubts[name.replace(/^experimental-/, '')]?.(Number(value), values)
-    return typeof doubt === 'string' ? [`${name}: ${value} means ${value} ${doubt}`] : []
+    const hint = unitHints[name.replace(/^experimental-/, '')]?.(Number(value), values)
+    return typeof hint === 'string' ? [`${name}: ${value} means ${value} ${hint}`] : []
   })
 }
 
-const doubts: Partial<Record<string, (count: number, values: Values) => string | false>> = {
+const unitHints: Partial<Record<string, (count: number, values: Values) => string | false>> = {
   'quota-backend-bytes': (bytes) =>
     bytes < 16 * 2 ** 20 && "bytes, and etcd rejects all writes above that size: add a unit, as in '8GiB'",
   'max-request-bytes': (bytes) =>

@@ -1,7 +1,8 @@
 import { durationMs } from '#base/duration.ts'
+import { compactHashCheckWorksSince, corruptCheckAtStartWorksSince } from '../releases/changes.ts'
+import { flags, hasFlag, type FeatureGate, type FlagName } from '../releases/flags.ts'
 import { atLeast } from '../releases/versions.ts'
 import { envName } from './env-line.ts'
-import { flags, hasFlag, type FeatureGate, type FlagName } from './flags.ts'
 import { gateEntries } from './setting-values.ts'
 
 /** Flag → value in etcd's own form. */
@@ -12,56 +13,59 @@ export interface Protection {
   title: string
   /** The names of its flag, the newest first. */
   flags: readonly FlagName[]
-  /** Replaces the flag in releases that have feature gates. */
+  /** In releases that have `--feature-gates`, this gate takes the place of the flag. */
   gate?: FeatureGate
   /** The first release in which it is safe. */
   since?: string
+  /** The value with which etcd-deploy turns it on. */
   valueFor(settings: Values): string
   /** The value that equals etcd's own default. */
   off: string
   isOn(value: string): boolean
 }
 
-const check = { valueFor: () => 'true', off: 'false', isOn: (value: string) => value === 'true' }
+const booleanProtection = { valueFor: () => 'true', off: 'false', isOn: (value: string) => value === 'true' }
 
 export const compaction: Protection = {
   title: 'compaction',
   flags: ['auto-compaction-retention'],
-  // In the mode `revision`, etcd would take the nanoseconds of a duration for the number of revisions.
+  // Keep one hour of history. In the mode `revision` the value is a number of revisions, and etcd would read `1h` as
+  // its nanoseconds.
   valueFor: (settings) => (settings['auto-compaction-mode'] === 'revision' ? '10000' : '1h'),
   off: '0',
   isOn: (value) => /[1-9]/.test(value),
 }
 
-/** With etcd's 10 minutes, a quiet watch can resume at a compacted revision, and its client must read all keys again. */
+/**
+ * Sends progress notifications more often. With etcd's default of 10 minutes, a quiet watch can resume at a compacted
+ * revision, and its client must then read all keys again.
+ */
 const watchProgress: Protection = {
   title: 'the progress of watches',
   flags: ['watch-progress-notify-interval', 'experimental-watch-progress-notify-interval'],
   valueFor: () => '5s',
   off: '10m',
-  // etcd takes 0 for its default.
+  // Any interval below etcd's default counts as on. The value 0 stands for that default.
   isOn: (value) => (durationMs(value) || Infinity) < 10 * 60_000,
 }
 
 export const checkAtStart: Protection = {
-  ...check,
+  ...booleanProtection,
   title: 'the corruption check at start',
   flags: ['experimental-initial-corrupt-check'],
   gate: 'InitialCorruptCheck',
-  // Earlier releases ask their peers without TLS, so the check only delays each start (etcd#11621).
-  since: '3.4.4',
+  since: corruptCheckAtStartWorksSince,
 }
 
 const protections: readonly Protection[] = [
   compaction,
   checkAtStart,
   {
-    ...check,
+    ...booleanProtection,
     title: 'the corruption check after compaction',
     flags: ['experimental-compact-hash-check-enabled'],
     gate: 'CompactHashCheck',
-    // In earlier releases, a restart during a compaction raises a false alarm that stops all writes (etcd#15919).
-    since: '3.5.10',
+    since: compactHashCheckWorksSince,
   },
   watchProgress,
 ]
@@ -73,12 +77,12 @@ export function protectionsIn(version: string): Protection[] {
 
 /** Turns on each protection that the settings do not set under any of its names. */
 export function withProtections(settings: Values, version: string): Values {
-  return withUnset(settings, version, (protection) => protection.valueFor(settings))
+  return withUnsetFilled(settings, version, (protection) => protection.valueFor(settings))
 }
 
 /** Writes out etcd's own default for each protection that the settings do not set, so that it stays off. */
 export function withoutProtections(settings: Values, version: string): Values {
-  return withUnset(settings, version, ({ off }) => off)
+  return withUnsetFilled(settings, version, ({ off }) => off)
 }
 
 export function protectionsText(some: readonly Protection[]): string {
@@ -128,7 +132,10 @@ export function protectionSettings(environment: Values): Values {
   )
 }
 
-/** The variables of a member without the check at start, which has no effect on a process that runs. */
+/**
+ * Returns a member's environment variables without the corruption check at start. Use it to compare settings: that
+ * check does not affect a process that is already running.
+ */
 export function withoutCheckAtStart(environment: Values): Values {
   const variables = new Map(Object.entries(environment))
   const gates = gatesIn(protectionSettings(environment))
@@ -140,19 +147,20 @@ export function withoutCheckAtStart(environment: Values): Values {
 
 const gatesFlag = 'feature-gates'
 
-function withUnset(settings: Values, version: string, valueFor: (protection: Protection) => string): Values {
+function withUnsetFilled(settings: Values, version: string, valueFor: (protection: Protection) => string): Values {
   return protectionsIn(version)
     .filter((protection) => valueIn(settings, protection) === undefined)
     .reduce((values, protection) => withValue(values, protection, valueFor(protection), version), settings)
 }
 
+/** The flag that sets a protection in this release: `feature-gates` if possible, else the newest of its own names. */
 function flagFor({ flags: names, gate }: Protection, version: string): FlagName | undefined {
   const all: readonly FlagName[] = gate === undefined ? names : [gatesFlag, ...names]
   return all.find((name) => hasFlag(flags[name], version))
 }
 
 function gatesText(gates: ReadonlyMap<string, boolean>): string {
-  return [...gates].map(([gate, on]) => `${gate}=${on}`).join(',')
+  return [...gates].map(([gate, isEnabled]) => `${gate}=${isEnabled}`).join(',')
 }
 
 function gatesIn(settings: Values): Map<string, boolean> {

@@ -1,14 +1,17 @@
 import { durationMs, goDuration } from '#base/duration.ts'
 import { nearest } from '#base/nearest.ts'
 import { byteCount } from '#base/size.ts'
+import { featureGates, isSince, type Flag } from '../releases/flags.ts'
 import { atLeast } from '../releases/versions.ts'
 import { fitsEnvFile } from './env-line.ts'
-import { featureGates, isSince, type Flag } from './flags.ts'
 
 /** A value in etcd's own form, or why it is invalid. */
 export type ReadValue = { value: string } | { message: string; next?: string }
 
-/** Converts a value of the inventory (a number, `'100ms'`, `'8GiB'`, `true`, a list) to etcd's own form. */
+/**
+ * Converts the value of an etcd setting in the inventory (a number, `'100ms'`, `'8GiB'`, `true`, a list) to the text
+ * that this `version` of etcd expects for the flag.
+ */
 export function readValue(flag: Flag, value: unknown, version: string): ReadValue {
   if (value === '' || (Array.isArray(value) && value.length === 0)) {
     return { message: 'is empty, which etcd treats as not set', next: 'leave it out' }
@@ -26,8 +29,8 @@ const readers: Record<Flag['type'], Reader> = {
     typeof value === 'boolean' || value === 'true' || value === 'false'
       ? { value: String(value) }
       : mustBe('true or false', value),
-  int: readWhole,
-  uint: readWhole,
+  int: readInteger,
+  uint: readInteger,
   string: (_flag, value) => (typeof value === 'string' ? { value } : mustBe('a string', value)),
   enum: readEnum,
   bytes: readBytes,
@@ -41,7 +44,7 @@ const readers: Record<Flag['type'], Reader> = {
   gates: readGates,
 }
 
-function readWhole(flag: Flag, value: unknown): ReadValue {
+function readInteger(flag: Flag, value: unknown): ReadValue {
   const number = wholeNumber(value)
   const smallest = flag.min ?? 0
   if (number !== undefined && number >= smallest && number <= (flag.max ?? Infinity)) return { value: String(number) }
@@ -53,6 +56,7 @@ function readBytes(_flag: Flag, value: unknown): ReadValue {
   const bytes = typeof value === 'string' ? byteCount(value) : wholeNumber(value)
   if (bytes !== undefined && bytes >= 0) return { value: String(bytes) }
   const bad = mustBe("a size such as '8GiB' or a number of bytes", value)
+  // A large negative number probably comes from a shift such as `2 << 30`.
   return typeof value === 'number' && value <= -(2 ** 20)
     ? { ...bad, next: 'in JavaScript, << overflows at 2 GiB' }
     : bad
@@ -65,7 +69,10 @@ function readDuration(flag: Flag, value: unknown): ReadValue {
   return flag.min !== undefined && ms === 0 ? mustBe('a duration above zero', value) : { value: forEtcd(value, ms) }
 }
 
-/** Keeps a text that Go can read, because another spelling would restart the members. */
+/**
+ * Converts a duration to Go's syntax. A text that Go can read stays as it is, because a new spelling would count as a
+ * changed setting and restart the members.
+ */
 function forEtcd(text: string, ms: number): string {
   return /^(0|([\d.]+([nuµμm]?s|m|h))+)$/.test(text) ? text : goDuration(ms)
 }
@@ -92,6 +99,7 @@ function readRetention(_flag: Flag, value: unknown): ReadValue {
 }
 
 function readEnum(flag: Flag, value: unknown, version: string): ReadValue {
+  // A value without an entry in `valuesSince` exists in every release, so since "version 0".
   const values = (flag.values ?? []).filter((known) => isSince(flag.valuesSince?.[known] ?? ['0'], version))
   if (typeof value === 'string' && values.includes(value)) return { value }
   const bad = mustBe(`one of ${values.map((known) => `'${known}'`).join(', ')}`, value)
@@ -101,8 +109,8 @@ function readEnum(flag: Flag, value: unknown, version: string): ReadValue {
 
 function readList(flag: Flag, value: unknown, version: string): ReadValue {
   const items: unknown[] = typeof value === 'string' ? value.split(',') : Array.isArray(value) ? value : []
-  const isGood = (item: unknown) => typeof item === 'string' && /^[^\s,]([^,]*[^\s,])?$/.test(item)
-  if (items.length === 0 || !items.every(isGood)) return mustBe('a list of strings without commas', value)
+  const isValidItem = (item: unknown) => typeof item === 'string' && /^[^\s,]([^,]*[^\s,])?$/.test(item)
+  if (items.length === 0 || !items.every(isValidItem)) return mustBe('a list of strings without commas', value)
   if (flag.urls === true && !items.every((item) => /^https?:\/\/[^/\s]+:\d{1,5}$/.test(String(item))))
     return mustBe("a list of URLs such as 'http://127.0.0.1:2381'", value)
   if (items.length > 1 && flag.listSince !== undefined && !atLeast(version, flag.listSince)) {
@@ -121,13 +129,14 @@ function readGates(_flag: Flag, value: unknown, version: string): ReadValue {
     const next = meant === undefined ? `it has ${known.join(', ')}` : `did you mean ${meant}?`
     return { message: `etcd ${version} has no feature gate ${gate}`, next }
   }
-  return { value: gates.map(([gate, on]) => `${gate}=${on}`).join(',') }
+  return { value: gates.map(([gate, isEnabled]) => `${gate}=${isEnabled}`).join(',') }
 }
 
+/** Reads feature gates from `{ A: true }` or `'A=true,B=false'`. Returns undefined for anything else. */
 export function gateEntries(value: unknown): [string, boolean][] | undefined {
   if (typeof value === 'object' && value !== null && !Array.isArray(value)) {
     const entries = Object.entries(value)
-    return entries.length > 0 && entries.every(([, on]) => typeof on === 'boolean') ? entries : undefined
+    return entries.length > 0 && entries.every(([, isEnabled]) => typeof isEnabled === 'boolean') ? entries : undefined
   }
   if (typeof value !== 'string') return undefined
   const matches = value.split(',').map((entry) => /^(\w+)=(true|false)$/.exec(entry))

@@ -2,16 +2,16 @@ import type { Duration } from '#base/duration.ts'
 import { nearest } from '#base/nearest.ts'
 import type { Bytes } from '#base/size.ts'
 import { insteadOfUrls } from '../one-port.ts'
+import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from '../releases/flags.ts'
+import { checkTogether } from '../releases/setting-rules.ts'
 import { compareVersions, minorSeries } from '../releases/versions.ts'
-import { type FeatureGate, type Flag, type FlagName, flags, hasFlag } from './flags.ts'
 import { unitWarnings } from './missing-units.ts'
-import { checkTogether } from './setting-rules.ts'
 import { readValue } from './setting-values.ts'
 
 export { envFileLine, envName } from './env-line.ts'
 
-/** A problem with a setting. `path` is its name, and the caller adds a prefix. */
-export interface Problem {
+/** A problem with a setting. `path` is the setting's name, to which the caller adds its place in the inventory. */
+export interface SettingProblem {
   path: string
   message: string
   next?: string
@@ -20,11 +20,14 @@ export interface Problem {
 export interface CheckedSettings {
   /** Flag → value in etcd's own form, sorted by name. */
   values: Record<string, string>
-  problems: Problem[]
+  problems: SettingProblem[]
   warnings: string[]
 }
 
-/** etcd's flags without the dashes. When the inventory is loaded, they are checked for its version of etcd. */
+/**
+ * etcd's flags without the dashes, except those that etcd-deploy sets itself (`owned`) or forbids (`refused`). When the
+ * inventory is loaded, they are checked for its version of etcd.
+ */
 export type Settings = {
   -readonly [Name in FlagName as (typeof flags)[Name] extends { owned: string } | { refused: string } ? never : Name]?:
     | ValueOf<(typeof flags)[Name]>
@@ -33,21 +36,23 @@ export type Settings = {
 
 /** Checks the settings of an inventory against the flags of this etcd version. */
 export function checkSettings(settings: Record<string, unknown>, version: string): CheckedSettings {
-  const problems: Problem[] = []
+  const problems: SettingProblem[] = []
   const values: Record<string, string> = {}
   for (const [path, value] of Object.entries(settings).toSorted(([a], [b]) => (a < b ? -1 : 1))) {
     if (value === undefined) continue
     const flag = knownFlag(path)
     const refusal = flag === undefined ? unknownSetting(path, version) : refusalOf(path, flag, version, value)
-    const read = refusal ?? readValue(flag as Flag, value, version)
-    if ('value' in read) values[path] = read.value
-    else problems.push({ path, ...read })
+    // An unknown flag always has a refusal, so `flag` is defined where it is used.
+    const outcome = refusal ?? readValue(flag as Flag, value, version)
+    if ('value' in outcome) values[path] = outcome.value
+    else problems.push({ path, ...outcome })
   }
   const together = checkTogether(values, version)
   const warnings = [...together.warnings, ...unitWarnings(settings, values)]
   return { values, problems: [...problems, ...together.problems], warnings }
 }
 
+/** What an inventory may write for each type of flag. */
 interface ValueOfType {
   duration: Duration
   milliseconds: number | Duration
@@ -73,6 +78,7 @@ function knownFlag(name: string): Flag | undefined {
 }
 
 function unknownSetting(name: string, version: string): Refusal {
+  // Try the name in the spelling of flags: the user may have written `--flag`, `ETCD_FLAG` or camelCase.
   const flagLike = name
     .replace(/^(--|ETCD_)/, '')
     .replaceAll(/([a-z\d])([A-Z])/g, '$1-$2')
@@ -86,17 +92,18 @@ function unknownSetting(name: string, version: string): Refusal {
 }
 
 function refusalOf(name: string, flag: Flag, version: string, value: unknown): Refusal | undefined {
+  // `owned` holds the advice on what to set instead. `portOf` marks a flag with the URLs of a port.
   if (flag.owned !== undefined) {
-    const several = flag.portOf && insteadOfUrls(flag.portOf, value)
-    return { message: 'is set by etcd-deploy itself', next: several ?? flag.owned }
+    const adviceForSeveralPorts = flag.portOf && insteadOfUrls(flag.portOf, value)
+    return { message: 'is set by etcd-deploy itself', next: adviceForSeveralPorts ?? flag.owned }
   }
   if (flag.refused !== undefined) return { message: `is refused: ${flag.refused}` }
   return hasFlag(flag, version) ? undefined : missingFlag(name, flag, version)
 }
 
 function missingFlag(name: string, flag: Flag, version: string): Refusal {
-  const isGone = flag.until !== undefined && compareVersions(minorSeries(version), flag.until) > 0
-  if (isGone) {
+  const isRemoved = flag.until !== undefined && compareVersions(minorSeries(version), flag.until) > 0
+  if (isRemoved) {
     const next = successor(flag, version)
     return {
       message: `is not in etcd ${version}: ${flag.until} was the last minor version that had it`,
@@ -108,14 +115,16 @@ function missingFlag(name: string, flag: Flag, version: string): Refusal {
   return { message: `is not in etcd ${version}: it came with ${since}`, ...(next !== undefined && { next }) }
 }
 
+/** Names the older flags that do the same in a release that is too old for this flag. */
 function predecessor(name: string, flag: Flag, version: string): string | undefined {
-  const present = Object.entries<Flag>(flags).filter(([, other]) => hasFlag(other, version))
-  const older = present.flatMap(([other, { renamedTo, gate }]) =>
+  const available = Object.entries<Flag>(flags).filter(([, other]) => hasFlag(other, version))
+  const older = available.flatMap(([other, { renamedTo, gate }]) =>
     renamedTo === name || (flag.type === 'gates' && gate !== undefined) ? [`'${other}'`] : [],
   )
   return older.length === 0 ? undefined : `in this version it is ${older.join(' or ')}`
 }
 
+/** Says what to set instead of a flag that this release has removed. */
 function successor(flag: Flag, version: string): string | undefined {
   if (flag.gate !== undefined) return `set 'feature-gates': { ${flag.gate}: true }`
   const renamed = flag.renamedTo === undefined ? undefined : knownFlag(flag.renamedTo)

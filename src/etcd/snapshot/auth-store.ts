@@ -1,12 +1,15 @@
-import { BrokenMessage, encode, Message, type Field } from '../kv/protobuf.ts'
+import { BrokenMessage, encodeProtobuf, ProtobufMessage, type Field } from '../kv/protobuf.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
 import { replaceBuckets, type DatabasePatch } from './bbolt-patch.ts'
-import { Database } from './bbolt.ts'
-import { whole } from './changes.ts'
+import { BboltDatabase } from './bbolt.ts'
+import { joinPieces } from './changes.ts'
 import { bucketsOf } from './snapshot-contents.ts'
 
-/** The users and roles in a database. All releases store them alike: see `api/authpb/auth.proto` of etcd. */
+/**
+ * The users and roles in etcd's database. All releases store them alike, as the protobuf messages of etcd's
+ * `api/authpb/auth.proto`, whose field numbers appear in this file.
+ */
 export interface AuthStore {
   isOn: boolean
   /** Rises with each change, except with `auth enable`. */
@@ -17,39 +20,40 @@ export interface AuthStore {
 
 export interface StoredUser {
   roles: readonly string[]
-  /** Made by bcrypt. No password matches an empty one. */
+  /** The bcrypt hash of the password. No password matches an empty one. */
   hash: string
   /** The user was created with `--no-password`. */
   takesNoPassword?: boolean
 }
 
-/** A permission as etcd stores it. An empty `end` means one key, and a zero byte means no end. */
+/** A permission for the keys from `key` up to `end`. An empty `end` means only that key, and a zero byte no limit. */
 export interface Permission {
   access: (typeof accesses)[number]
   key: Buffer
   end: Buffer
 }
 
-/** Reads only the few pages that have the users. Throws `BrokenDatabase`. */
+/** Reads the users and roles from etcd's database file (bbolt), and only their pages. Throws `BrokenDatabase`. */
 export function readAuthStore(read: ReadBytes, sizeBytes: number): AuthStore {
-  const database = new Database(read, readMeta(read, sizeBytes))
+  const database = new BboltDatabase(read, readMeta(read, sizeBytes))
   const buckets = bucketsOf(database)
-  const all = <T>(name: string, parse: (value: Buffer) => T): Map<string, T> => {
-    const found = buckets.find((each) => each.name === name)
-    if (found === undefined) throw new BrokenDatabase(`it has no bucket ${name}`)
+  const readBucket = <T>(name: string, parse: (value: Buffer) => T): Map<string, T> => {
+    const namedBucket = buckets.find((each) => each.name === name)
+    if (namedBucket === undefined) throw new BrokenDatabase(`it has no bucket ${name}`)
     const records = new Map<string, T>()
-    database.each(found.bucket, ({ key, sizeBytes: size, value }) => {
+    database.each(namedBucket.bucket, ({ key, sizeBytes: size, value }) => {
       if (size > largestRecord) throw new BrokenDatabase('one of its users or roles is too large')
-      records.set(key.toString(), parse(whole(size, value)))
+      records.set(key.toString(), parse(joinPieces(size, value)))
     })
     return records
   }
   try {
-    const settings = all('auth', (value) => value)
+    const settings = readBucket('auth', (value) => value)
+    // The revision is stored big-endian. The leading 0 makes a missing one count as zero.
     const revision = Number(`0x0${settings.get('authRevision')?.toString('hex') ?? ''}`)
-    if (revision > 2 ** 52) throw new BrokenDatabase('the revision of its users is too large')
+    if (revision > largestRevision) throw new BrokenDatabase('the revision of its users is too large')
     const isOn = settings.get('authEnabled')?.[0] === 1
-    return { isOn, revision, users: all('authUsers', userIn), roles: all('authRoles', permissionsIn) }
+    return { isOn, revision, users: readBucket('authUsers', userIn), roles: readBucket('authRoles', permissionsIn) }
   } catch (error) {
     throw error instanceof BrokenMessage ? new BrokenDatabase(error.message) : error
   }
@@ -69,15 +73,20 @@ export function authPatch(read: ReadBytes, sizeBytes: number, store: AuthStore):
 /** In the order of etcd's numbers for them. */
 const accesses = ['read', 'write', 'readWrite'] as const
 const largestRecord = 16 * 2 ** 20
+/** Leaves room to raise the revision within JavaScript's safe integers. */
+const largestRevision = 2 ** 52
 
 function userIn(value: Buffer): StoredUser {
-  const user = new Message(value)
-  const [hash, roles] = [user.bytes(2).toString('latin1'), user.allBytes(3).map(String)]
+  const user = new ProtobufMessage(value)
+  // A user has 1 name, 2 password hash, 3 roles, and 4 options, in which 1 is `no_password`.
+  const hash = user.bytes(2).toString('latin1')
+  const roles = user.allBytes(3).map(String)
   return { roles, hash, ...(user.message(4).number(1) === 1 && { takesNoPassword: true }) }
 }
 
 function permissionsIn(value: Buffer): Permission[] {
-  return new Message(value).each(2, (permission) => {
+  // A role has 1 name and 2 permissions. A permission has 1 type, 2 key, 3 end of the range.
+  return new ProtobufMessage(value).each(2, (permission) => {
     const access = accesses[permission.number(1)]
     if (access === undefined) throw new BrokenDatabase('one of its roles is damaged')
     return { access, key: permission.bytes(2), end: permission.bytes(3) }
@@ -87,7 +96,7 @@ function permissionsIn(value: Buffer): Permission[] {
 /** etcd finds roles and permissions by a binary search, so both must be sorted. */
 function userRecord(name: string, { hash, roles, takesNoPassword }: StoredUser): Buffer {
   const sorted = roles.map((role) => Buffer.from(role)).toSorted((a, b) => a.compare(b))
-  return encode([
+  return encodeProtobuf([
     [1, Buffer.from(name)],
     [2, Buffer.from(hash, 'latin1')],
     ...sorted.map((role): Field => [3, role]),
@@ -99,5 +108,5 @@ function roleRecord(name: string, permissions: readonly Permission[]): Buffer {
   const sorted = permissions.toSorted((a, b) => a.key.compare(b.key))
   // oxfmt-ignore
   const fields = sorted.map(({ access, key, end }): Field => [2, [[1, accesses.indexOf(access)], [2, key], [3, end]]])
-  return encode([[1, Buffer.from(name)], ...fields])
+  return encodeProtobuf([[1, Buffer.from(name)], ...fields])
 }

@@ -4,7 +4,10 @@ export type ReadBytes = (position: number, length: number) => Uint8Array
 /** The database is damaged, incomplete or not from etcd. The message says why. */
 export class BrokenDatabase extends Error {}
 
-/** The file is on another machine, and these bytes are still missing here. The reading is repeated with them. */
+/**
+ * Thrown if the database is on a host and these bytes have not been fetched yet. The caller fetches them and reads
+ * again.
+ */
 export class NotFetched extends Error {}
 
 const windowBytes = 1024 * 1024
@@ -14,31 +17,32 @@ export class Region {
   readonly #read: ReadBytes
   readonly #end: number
   readonly #begin: number
-  #at: number
-  #held: Uint8Array = new Uint8Array()
+  #windowAt: number
+  #window: Uint8Array = new Uint8Array()
 
   constructor(read: ReadBytes, begin: number, end: number) {
     this.#read = read
     this.#begin = begin
-    this.#at = begin
+    this.#windowAt = begin
     this.#end = end
   }
 
+  /** Whether the whole region fits into the window, the part that is in memory. */
   holdsAll(): boolean {
     return this.#end - this.#begin <= windowBytes
   }
 
   /** Returns at most `windowBytes`. The result is only valid until the next call. */
   bytes(position: number, length: number): Uint8Array {
-    if (position < this.#at || position + length > this.#at + this.#held.length) {
+    if (position < this.#windowAt || position + length > this.#windowAt + this.#window.length) {
       if (position < this.#begin || position + length > this.#end || length > windowBytes)
         throw new BrokenDatabase('a page extends beyond the end of the database')
       // Read small regions completely, so that each is read only once.
       const from = this.holdsAll() ? this.#begin : position
-      this.#held = this.#read(from, Math.min(windowBytes, this.#end - from))
-      this.#at = from
+      this.#window = this.#read(from, Math.min(windowBytes, this.#end - from))
+      this.#windowAt = from
     }
-    return this.#held.subarray(position - this.#at, position - this.#at + length)
+    return this.#window.subarray(position - this.#windowAt, position - this.#windowAt + length)
   }
 
   view(position: number, length: number): DataView {

@@ -23,8 +23,8 @@ export function readMeta(read: ReadBytes, sizeBytes: number): DatabaseMeta {
 export function readNewestMeta(read: ReadBytes, sizeBytes: number): DatabaseMeta & { txid: bigint } {
   const first = 2 * smallestPage > sizeBytes ? undefined : metaAt(read, 0)
   // If the first one is damaged, the page size is unknown, so the second one can begin at several places.
-  const places = (first === undefined ? pageSizes : [first.pageSize]).filter((size) => 2 * size <= sizeBytes)
-  const metas = [first, ...places.map((size) => metaAt(read, size))].filter((meta) => meta !== undefined)
+  const offsets = (first === undefined ? pageSizes : [first.pageSize]).filter((size) => 2 * size <= sizeBytes)
+  const metas = [first, ...offsets.map((size) => metaAt(read, size))].filter((meta) => meta !== undefined)
   const [newest] = metas.toSorted((a, b) => (a.txid < b.txid ? 1 : -1))
   if (newest === undefined) throw new BrokenDatabase('it does not begin like a database of etcd')
   const { pageSize, pages } = newest
@@ -40,6 +40,10 @@ const checkedBytes = 56
 export const magic = 0xed0cdaed
 export const formatVersion = 2
 
+/**
+ * Returns undefined for an invalid meta page. The offsets are those of bbolt's struct `Meta`: magic (0), format version
+ * (4), page size (8), root page (16), page count (40), transaction ID (48), and a checksum of all these (56).
+ */
 function metaAt(read: ReadBytes, position: number): (DatabaseMeta & { txid: bigint }) | undefined {
   const bytes = read(position + headerBytes, metaBytes)
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)

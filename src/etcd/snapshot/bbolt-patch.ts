@@ -1,10 +1,13 @@
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readNewestMeta } from './bbolt-meta.ts'
 import { DatabaseWriter } from './bbolt-writer.ts'
-import { Database } from './bbolt.ts'
-import { whole, type OnRecord } from './changes.ts'
+import { BboltDatabase } from './bbolt.ts'
+import { joinPieces, type OnRecord } from './changes.ts'
 
-/** One transaction of bbolt. Its size does not depend on that of the database, which can therefore stay on its host. */
+/**
+ * A change of a bbolt database, as the bytes that one transaction would write. Its size does not depend on that of the
+ * database, which can therefore stay on its host.
+ */
 export interface DatabasePatch {
   /** The new pages, which replace all bytes from `tailAt` on. */
   tail: Buffer
@@ -16,8 +19,8 @@ export interface DatabasePatch {
 type Records = readonly (readonly [key: string | Buffer, value: Buffer])[]
 
 /**
- * Gives existing buckets other records, and adds the records in `appended` after the last one of their buckets. All other
- * pages stay. Throws `BrokenDatabase`.
+ * Replaces the records of the existing buckets in `buckets`, and adds the records in `appended` after the last one of
+ * their buckets. All other pages stay. Throws `BrokenDatabase`.
  */
 export function replaceBuckets(
   read: ReadBytes,
@@ -27,21 +30,25 @@ export function replaceBuckets(
 ): DatabasePatch {
   const meta = readNewestMeta(read, sizeBytes)
   const tailAt = meta.pages * meta.pageSize
-  const [head, tail]: [Buffer[], Buffer[]] = [[], []]
-  const writer = new DatabaseWriter((page, at) => (at < tailAt ? head : tail).push(page), meta, meta)
-  const database = new Database(read, meta)
-  const [replaced, added] = [new Map(Object.entries(buckets)), new Map(Object.entries(appended))]
+  const head: Buffer[] = []
+  const tail: Buffer[] = []
+  const writer = new DatabaseWriter((page, position) => (position < tailAt ? head : tail).push(page), meta, meta)
+  const database = new BboltDatabase(read, meta)
+  const replaced = new Map(Object.entries(buckets))
+  const added = new Map(Object.entries(appended))
   database.each(database.root(), ({ key, sizeBytes: size, value, bucket }) => {
     if (size > meta.pageSize) throw new BrokenDatabase('one of its buckets is damaged')
     const name = key.toString('latin1')
     const records = (replaced.get(name) ?? added.get(name))?.map(
       ([text, record]) => [Buffer.from(text), record] as const,
     )
-    if (records === undefined) return writer.keep(key, whole(size, value))
+    if (records === undefined) return writer.keep(key, joinPieces(size, value))
+    // To append, only the path from the bucket's root to its last leaf, its right edge, must be written again.
     const edge = added.has(name) ? database.rightEdge(bucket()) : undefined
     const fill = (add: OnRecord): void => {
       // A bucket without branches is small, and is written again.
-      if (edge?.branches.length === 0) database.each(edge.leaf, (old) => add(old.key, whole(old.sizeBytes, old.value)))
+      if (edge?.branches.length === 0)
+        database.each(edge.leaf, (old) => add(old.key, joinPieces(old.sizeBytes, old.value)))
       for (const each of records.toSorted(([a], [b]) => a.compare(b))) add(...each)
     }
     writer.bucket(name, fill, edge?.branches)

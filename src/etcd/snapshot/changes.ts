@@ -1,20 +1,27 @@
 import type { KeyEvent, KeyValue } from '../kv/model.ts'
-import { encode } from '../kv/protobuf.ts'
+import { encodeProtobuf } from '../kv/protobuf.ts'
 import { Region, type ReadBytes } from './bbolt-bytes.ts'
 
-/** A key and a value of the bucket with all revisions. */
+/**
+ * Receives one record of etcd's database. In the bucket of all revisions, `key` is the revision (see `revisionKey`),
+ * and `value` is the protobuf message with the key and value that clients see.
+ */
 export type OnRecord = (key: Buffer, value: Buffer) => unknown
 
-/** Converts complete revisions to etcd's stored records. The lengths of its key and value precede each record. */
+/**
+ * Converts the events of complete revisions to the records that etcd would store for them. Each record follows the
+ * lengths of its key (one byte) and of its value (four bytes).
+ */
 export function changeRecords(events: readonly KeyEvent[]): Buffer {
   const pieces: Buffer[] = []
-  let [revision, place] = [0, 0]
+  let revision = 0
+  let subRevision = 0
   for (const event of events) {
     const { type, key, modRevision } = event
-    place = modRevision === revision ? place + 1 : 0
+    subRevision = modRevision === revision ? subRevision + 1 : 0
     revision = modRevision
-    const name = revisionKey(revision, place, type === 'delete')
-    const stored = type === 'delete' ? encode([[1, key]]) : putRecord(event)
+    const name = revisionKey(revision, subRevision, type === 'delete')
+    const stored = type === 'delete' ? encodeProtobuf([[1, key]]) : putRecord(event)
     const lengths = Buffer.allocUnsafe(lengthsBytes)
     lengths.writeUInt32BE(stored.length, lengths.writeUInt8(name.length))
     pieces.push(lengths, name, stored)
@@ -22,10 +29,12 @@ export function changeRecords(events: readonly KeyEvent[]): Buffer {
   return Buffer.concat(pieces)
 }
 
-/** etcd leaves out empty fields, and its hashes cover these bytes. */
+/**
+ * Encodes a put as etcd stores it. Empty fields must be left out as etcd does, because its hashes cover these bytes.
+ */
 export function putRecord({ key, value, createRevision, modRevision, version, lease }: KeyValue): Buffer {
   // oxfmt-ignore
-  return encode([
+  return encodeProtobuf([
     [1, key], [2, createRevision], [3, modRevision], [4, version], [5, value.length === 0 ? undefined : value], [6, lease || undefined],
   ])
 }
@@ -33,34 +42,40 @@ export function putRecord({ key, value, createRevision, modRevision, version, le
 /** Reads a file of `changeRecords`. */
 export function eachChange(read: ReadBytes, sizeBytes: number, take: OnRecord): void {
   const region = new Region(read, 0, sizeBytes)
-  for (let at = 0; at < sizeBytes;) {
-    const lengths = region.view(at, lengthsBytes)
-    const [keyBytes, valueBytes] = [lengths.getUint8(0), lengths.getUint32(1)]
-    const record = whole(keyBytes + valueBytes, (each) => region.each(at + lengthsBytes, keyBytes + valueBytes, each))
+  for (let offset = 0; offset < sizeBytes;) {
+    const lengths = region.view(offset, lengthsBytes)
+    const keyBytes = lengths.getUint8(0)
+    const valueBytes = lengths.getUint32(1)
+    const record = joinPieces(keyBytes + valueBytes, (each) =>
+      region.each(offset + lengthsBytes, keyBytes + valueBytes, each),
+    )
     take(record.subarray(0, keyBytes), record.subarray(keyBytes))
-    at += lengthsBytes + record.length
+    offset += lengthsBytes + record.length
   }
 }
 
 const lengthsBytes = 5
 
 /** Copies pieces into one buffer. */
-export function whole(sizeBytes: number, pieces: (take: (piece: Uint8Array) => void) => void): Buffer {
+export function joinPieces(sizeBytes: number, pieces: (take: (piece: Uint8Array) => void) => void): Buffer {
   const bytes = Buffer.allocUnsafe(sizeBytes)
-  let at = 0
+  let offset = 0
   pieces((piece) => {
-    bytes.set(piece, at)
-    at += piece.length
+    bytes.set(piece, offset)
+    offset += piece.length
   })
   return bytes
 }
 
-/** The counterpart of `mainRevision`. `place` counts the changes within a revision. */
-export function revisionKey(revision: number, place = 0, isDeletion = false): Buffer {
+/**
+ * Builds the key under which etcd stores a change: eight bytes for the revision, `_`, eight bytes for `subRevision`,
+ * which counts the changes within a revision, and `t` (tombstone) for a deletion.
+ */
+export function revisionKey(revision: number, subRevision = 0, isDeletion = false): Buffer {
   const key = Buffer.allocUnsafe(isDeletion ? 18 : 17)
   key.writeBigUInt64BE(BigInt(revision))
   key.write('_', 8)
-  key.writeBigUInt64BE(BigInt(place), 9)
+  key.writeBigUInt64BE(BigInt(subRevision), 9)
   if (isDeletion) key.write('t', 17)
   return key
 }

@@ -3,74 +3,82 @@ import { fstatSync, fsyncSync } from 'node:fs'
 import { crc32 } from 'node:zlib'
 
 import { keyValueOf } from '../kv/messages.ts'
-import { encode, Message } from '../kv/protobuf.ts'
+import { encodeProtobuf, ProtobufMessage } from '../kv/protobuf.ts'
 import { BrokenDatabase } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
 import { DatabaseWriter, writeAll } from './bbolt-writer.ts'
-import { Database } from './bbolt.ts'
-import { eachChange, revisionKey, whole, type OnRecord } from './changes.ts'
+import { BboltDatabase } from './bbolt.ts'
+import { eachChange, revisionKey, joinPieces, type OnRecord } from './changes.ts'
 import { bytesOf } from './file-bytes.ts'
-import { bucketsOf, keyOf, mainRevision } from './snapshot-contents.ts'
+import { bucketsOf, keyOfRevision, mainRevision } from './snapshot-contents.ts'
 
-/** The changes that continue a snapshot. */
+/** The changes that were made after a snapshot was taken. With them, it can be continued up to a later revision. */
 export interface Continuation {
-  /** Open files: one of `changeRecords`, and an empty one for the result. */
+  /** File descriptors: `changes` has the records of the changes, and `output` is an empty file for the result. */
   changes: number
   output: number
   /** The revision of the last change. */
   revision: number
-  /** In seconds, for each lease that a changed key has at the end. Without its lease, a key would stay for ever. */
+  /**
+   * The TTL in seconds of each lease that a changed key has at the end. Without its lease, a key would never expire.
+   */
   ttls: ReadonlyMap<bigint, number>
 }
 
-/** `misfit`: the first revision that does not follow from those before it. */
+/** `misfit`: the first revision that does not follow from those before it. `unwritten`: the message of an I/O error. */
 export type Continued = { written: true } | { misfit: number } | { unwritten: string }
 
 /**
- * Writes a snapshot with later changes. It counts as compacted up to the revision before the last one, and has no
- * earlier history of the changed keys, which could exceed the quota. With the last revision, all releases and their
- * tools agree on the revision of the file. The memory grows only with the number of changed keys. Throws
- * `BrokenDatabase`.
+ * Writes a new snapshot: the one in the open file `descriptor` plus later changes. Throws `BrokenDatabase`.
+ *
+ * A snapshot is a bbolt database, whose bucket `key` has one record for each write: the revision is the record's key,
+ * and the etcd key with its value is the record's value. The full history of the changed keys could exceed the quota,
+ * so the result omits it, and is marked as compacted up to the revision before the last one. The last revision stays,
+ * so that all releases and their tools agree on the file's revision. Memory grows only with the number of changed keys.
  */
 export function continueSnapshot(descriptor: number, continuation: Continuation): Continued {
   const { changes, output, revision } = continuation
-  const stored = bucketReader(descriptor)
+  const snapshot = bucketReader(descriptor)
   const eachChanged = (take: OnRecord): void => eachChange(bytesOf(changes), fstatSync(changes).size, take)
-  const changed = new Set<string>()
-  eachChanged((_, value) => changed.add(nameIn(value)))
+  const changedKeys = new Set<string>()
+  eachChanged((_, value) => changedKeys.add(keyNameIn(value)))
 
+  // First pass: follow the changed keys through the snapshot and the changes, to check that they fit together, and to
+  // find the record that each key has just before the last revision.
   const keys = new LatestRecords()
-  let kept: Float64Array | undefined
+  let keptIndexes: Float64Array | undefined
   let misfit: number | undefined
-  stored.each('key', (key, value) => changed.has(nameIn(value)) && keys.add(key, value))
+  snapshot.each('key', (key, value) => changedKeys.has(keyNameIn(value)) && keys.add(key, value))
   eachChanged((key, value) => {
-    if (mainRevision(key) === revision) kept ??= keys.places()
+    if (mainRevision(key) === revision) keptIndexes ??= keys.indexes()
     if (!keys.add(key, value)) misfit ??= mainRevision(key)
   })
-  if (misfit !== undefined || kept === undefined) return { misfit: misfit ?? revision }
+  if (misfit !== undefined || keptIndexes === undefined) return { misfit: misfit ?? revision }
 
-  const leases = withLeases(stored.all('lease'), continuation.ttls)
+  // Second pass: copy the database. Of the changed keys, only those records and the last revision remain. The records
+  // must come in the same order as above, because `isNextKept` counts them.
+  const leases = withLeases(snapshot.all('lease'), continuation.ttls)
   const compacted = revisionKey(revision - 1)
-  const meta = stored.all('meta').set('scheduledCompactRev', compacted).set('finishedCompactRev', compacted)
-  const isKept = isAmong(kept)
-  const fills = new Map(
+  const meta = snapshot.all('meta').set('scheduledCompactRev', compacted).set('finishedCompactRev', compacted)
+  const isNextKept = isAmong(keptIndexes)
+  const rewrittenBuckets = new Map(
     Object.entries<(add: OnRecord) => void>({
       key(add) {
-        stored.each('key', (key, value) => (!changed.has(nameIn(value)) || isKept()) && add(key, value))
-        eachChanged((key, value) => (isKept() || mainRevision(key) === revision) && add(key, value))
+        snapshot.each('key', (key, value) => (!changedKeys.has(keyNameIn(value)) || isNextKept()) && add(key, value))
+        eachChanged((key, value) => (isNextKept() || mainRevision(key) === revision) && add(key, value))
       },
       lease: (add) => inOrder(leases, add),
       meta: (add) => inOrder(meta, add),
     }),
   )
-  const writer = new DatabaseWriter(output, stored.meta)
+  const writer = new DatabaseWriter(output, snapshot.meta)
   try {
-    for (const name of [...new Set([...stored.names, ...fills.keys()])].toSorted())
-      writer.bucket(name, fills.get(name) ?? ((add) => stored.each(name, add)))
+    for (const name of [...new Set([...snapshot.names, ...rewrittenBuckets.keys()])].toSorted())
+      writer.bucket(name, rewrittenBuckets.get(name) ?? ((add) => snapshot.each(name, add)))
     appendSum(output, writer.finish())
     return { written: true }
   } catch (error) {
-    // An error loses its fields between threads.
+    // This runs in a worker thread, and a thrown error would lose its fields on the way out. So return an I/O error.
     if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
     return { unwritten: (error as Error).message }
   }
@@ -78,18 +86,22 @@ export function continueSnapshot(descriptor: number, continuation: Continuation)
 
 /** Hashes the existing keys with their values, revisions and leases. Unlike etcd's hash, it ignores compactions. */
 export function presentKeysHash(descriptor: number): string {
-  const stored = bucketReader(descriptor)
+  const snapshot = bucketReader(descriptor)
   const sum = Buffer.alloc(32)
   // To save memory, each pass takes a share of the keys. So the sum must not depend on their order.
-  const passes = Math.ceil(fstatSync(descriptor).size / 2 ** 30)
+  const passes = Math.ceil(fstatSync(descriptor).size / bytesPerPass)
   for (let pass = 0; pass < passes; pass++) {
-    const ofShare = (take: OnRecord): void =>
-      stored.each('key', (key, value) => value.length > 0 && crc32(keyOf(value)) % passes === pass && take(key, value))
+    const eachInShare = (take: OnRecord): void =>
+      snapshot.each(
+        'key',
+        (key, value) => value.length > 0 && crc32(keyOfRevision(value)) % passes === pass && take(key, value),
+      )
     const keys = new LatestRecords()
-    ofShare((key, value) => keys.add(key, value))
-    const isPresent = isAmong(keys.places())
-    ofShare((_, value) => {
-      if (isPresent()) hash('sha256', value, 'buffer').forEach((byte, at) => (sum[at] = sum.readUInt8(at) ^ byte))
+    eachInShare((key, value) => keys.add(key, value))
+    const isNextPresent = isAmong(keys.indexes())
+    eachInShare((_, value) => {
+      if (isNextPresent())
+        hash('sha256', value, 'buffer').forEach((byte, offset) => (sum[offset] = sum.readUInt8(offset) ^ byte))
     })
   }
   return sum.toString('hex')
@@ -100,7 +112,7 @@ export function leaseTtls(descriptor: number): Map<bigint, number> {
   return ttlsIn(bucketReader(descriptor).all('lease'))
 }
 
-/** One key of each lease, in Latin-1. The history counts too. */
+/** Returns one key for each lease, in Latin-1, also if only an old revision of the key has that lease. */
 export function leasedKeys(descriptor: number): Map<bigint, string> {
   const keys = new Map<bigint, string>()
   bucketReader(descriptor).each('key', (_, value) => {
@@ -110,62 +122,73 @@ export function leasedKeys(descriptor: number): Map<bigint, string> {
   return keys
 }
 
-export function parseMessage(stored: Buffer): Message {
+export function parseMessage(stored: Buffer): ProtobufMessage {
   try {
-    return new Message(stored)
+    return new ProtobufMessage(stored)
   } catch (error) {
     throw new BrokenDatabase((error as Error).message)
   }
 }
 
-/** A restore raises the revision with an empty record. */
-function nameIn(stored: Buffer): string {
-  return stored.length === 0 ? '' : keyOf(stored).toString('latin1')
+/** Returns the record's key, or '' for the empty record with which a restore raises the revision. */
+function keyNameIn(stored: Buffer): string {
+  return stored.length === 0 ? '' : keyOfRevision(stored).toString('latin1')
 }
 
 /** Follows the records in their order, and remembers the last one of each key that exists. */
 class LatestRecords {
-  readonly #keys = new Map<string, { place: number; version: number }>()
+  readonly #keys = new Map<string, { index: number; version: number }>()
   #count = 0
 
-  /** Returns false if the record does not follow from the earlier ones. */
+  /**
+   * Returns false if the record does not follow from the earlier ones: it deletes a missing key, or skips a version.
+   */
   add(revision: Buffer, stored: Buffer): boolean {
-    const place = this.#count++
-    const name = nameIn(stored)
+    const index = this.#count++
+    const name = keyNameIn(stored)
     if (revision.length === deletionBytes) return this.#keys.delete(name)
-    const { version } = keyValueOf(new Message(stored))
+    const { version } = keyValueOf(new ProtobufMessage(stored))
     const before = this.#keys.get(name)?.version ?? 0
-    this.#keys.set(name, { place, version })
+    this.#keys.set(name, { index, version })
     return version === before + 1
   }
 
-  places(): Float64Array {
-    return Float64Array.from(this.#keys.values(), ({ place }) => place).toSorted()
+  /** The positions of the remembered records among all that were added, in ascending order. */
+  indexes(): Float64Array {
+    return Float64Array.from(this.#keys.values(), ({ index }) => index).toSorted()
   }
 }
 
+/** A record's key is a revision of 17 bytes. etcd appends one more if the record is a deletion. */
 const deletionBytes = 18
+const bytesPerPass = 2 ** 30
 
 /**
  * Returns a function to call once per record, in order. It returns true if the record's index is in the sorted
- * `places`.
+ * `indexes`.
  */
-function isAmong(places: Float64Array): () => boolean {
-  let [place, next] = [0, 0]
-  return () => places[next] === place++ && ++next > 0
+function isAmong(indexes: Float64Array): () => boolean {
+  let index = 0
+  let next = 0
+  return () => {
+    if (indexes[next] !== index++) return false
+    next++
+    return true
+  }
 }
 
 /**
- * Leases of the snapshot that have ended meanwhile have no keys, and expire again. All leases lose the remaining time
- * that etcd may have stored with them, because their clients may have renewed them since.
+ * Returns the records of the snapshot's leases plus those in `ttls`. A lease that has ended since the snapshot has no
+ * keys, and simply expires again. Each lease gets its full TTL instead of the remaining time that etcd may have stored,
+ * because its client may have renewed it since.
  */
-function withLeases(stored: ReadonlyMap<string, Buffer>, ttls: Continuation['ttls']): Map<string, Buffer> {
+function withLeases(leaseRecords: ReadonlyMap<string, Buffer>, ttls: Continuation['ttls']): Map<string, Buffer> {
   const leases = new Map<string, Buffer>()
-  for (const [id, ttlS] of [...ttlsIn(stored), ...ttls]) {
+  for (const [id, ttlS] of [...ttlsIn(leaseRecords), ...ttls]) {
     const key = Buffer.alloc(8)
     key.writeBigInt64BE(id)
     // oxfmt-ignore
-    leases.set(key.toString('latin1'), encode([[1, id], [2, ttlS]]))
+    leases.set(key.toString('latin1'), encodeProtobuf([[1, id], [2, ttlS]]))
   }
   return leases
 }
@@ -179,15 +202,16 @@ function inOrder(records: ReadonlyMap<string, Buffer>, add: OnRecord): void {
     add(Buffer.from(key, 'latin1'), value)
 }
 
-/** A `Database` reads each page only once, so each pass has its own. */
+/** A `BboltDatabase` reads each page only once, so each pass has its own. */
 function bucketReader(descriptor: number) {
   const read = bytesOf(descriptor)
   const meta = readMeta(read, fstatSync(descriptor).size)
-  const open = (): Database => new Database(read, meta)
+  const open = (): BboltDatabase => new BboltDatabase(read, meta)
   const each = (name: string, take: OnRecord): void => {
     const database = open()
-    const found = bucketsOf(database).find((bucket) => bucket.name === name)
-    if (found) database.each(found.bucket, (element) => take(element.key, whole(element.sizeBytes, element.value)))
+    const namedBucket = bucketsOf(database).find((bucket) => bucket.name === name)
+    if (namedBucket)
+      database.each(namedBucket.bucket, (element) => take(element.key, joinPieces(element.sizeBytes, element.value)))
   }
   const all = (name: string): Map<string, Buffer> => {
     const records = new Map<string, Buffer>()
@@ -197,9 +221,12 @@ function bucketReader(descriptor: number) {
   return { meta, names: bucketsOf(open()).map(({ name }) => name), each, all }
 }
 
+/** Appends the SHA-256 that turns a database into a snapshot. */
 function appendSum(descriptor: number, sizeBytes: number): void {
-  const [read, sum] = [bytesOf(descriptor), createHash('sha256')]
-  for (let at = 0; at < sizeBytes; at += 2 ** 20) sum.update(read(at, Math.min(2 ** 20, sizeBytes - at)))
+  const read = bytesOf(descriptor)
+  const sum = createHash('sha256')
+  for (let offset = 0; offset < sizeBytes; offset += 2 ** 20)
+    sum.update(read(offset, Math.min(2 ** 20, sizeBytes - offset)))
   writeAll(descriptor, sum.digest(), sizeBytes)
   fsyncSync(descriptor)
 }

@@ -6,11 +6,11 @@ export interface LiveKeys {
   count(): number | undefined
 }
 
-/** Far more than etcd is made for. The keys need about 300 MB of memory. */
-const mostKeys = 3_000_000
-const mostBytes = 256 * 1024 * 1024
+/** The limit is far above what etcd is designed for. So many keys need about 300 MB of memory. */
+const maxKeys = 3_000_000
+const maxBytes = 256 * 1024 * 1024
 
-export function liveKeys(limits: { keys: number; bytes: number } = { keys: mostKeys, bytes: mostBytes }): LiveKeys {
+export function liveKeys(limits: { keys: number; bytes: number } = { keys: maxKeys, bytes: maxBytes }): LiveKeys {
   let keys: Set<string> | undefined = new Set()
   let bytes = 0
   return {

@@ -1,11 +1,15 @@
 import type { SummedRevision } from './snapshot-status.ts'
 
-/** A checksum of the existing keys and their values. Unlike etcd's hashes, it does not depend on compactions. */
+/**
+ * A checksum of the keys that exist in a snapshot, and of their values. Pass all revisions of the snapshot to `add`, in
+ * their order. Unlike etcd's hashes, the result does not depend on compactions.
+ */
 export class LiveSum {
   #sums: Map<string, number> | undefined = new Map()
 
   add = ({ key, addedKeys, isDeletion, sum }: SummedRevision): void => {
-    if (addedKeys === undefined || (this.#sums?.size ?? 0) > mostKeys) this.#sums = undefined
+    // Give up if there are too many keys. `addedKeys` is undefined once the reader of the snapshot has given up too.
+    if (addedKeys === undefined || (this.#sums?.size ?? 0) > maxKeys) this.#sums = undefined
     if (this.#sums === undefined) return
     const name = key.toString('latin1')
     if (isDeletion) this.#sums.delete(name)
@@ -27,13 +31,17 @@ export class LiveSum {
   }
 }
 
-/** Counts the keys that change if `restored` replaces `present`. Returns undefined if they do not fit in memory. */
+/**
+ * Counts the keys that change if `restored` replaces `present`: those that vanish (`lost`), change back (`reverted`),
+ * or exist again (`returning`). Returns undefined if the keys do not fit in memory.
+ */
 export function keyChanges(
   { sums: present }: LiveSum,
   { sums: restored }: LiveSum,
 ): { lost: number; reverted: number; returning: number } | undefined {
   if (present === undefined || restored === undefined) return undefined
-  let [lost, reverted] = [0, 0]
+  let lost = 0
+  let reverted = 0
   for (const [key, sum] of present) {
     if (!restored.has(key)) lost++
     else if (restored.get(key) !== sum) reverted++
@@ -41,4 +49,4 @@ export function keyChanges(
   return { lost, reverted, returning: restored.size - (present.size - lost) }
 }
 
-const mostKeys = 2_000_000
+const maxKeys = 2_000_000

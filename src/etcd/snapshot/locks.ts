@@ -1,21 +1,25 @@
 import { keyValueOf } from '../kv/messages.ts'
 import type { KeyValue } from '../kv/model.ts'
-import { encode } from '../kv/protobuf.ts'
+import { encodeProtobuf } from '../kv/protobuf.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
 import { replaceBuckets, type DatabasePatch } from './bbolt-patch.ts'
-import { Database, type Bucket } from './bbolt.ts'
-import { putRecord, revisionKey, whole } from './changes.ts'
+import { BboltDatabase, type Bucket } from './bbolt.ts'
+import { putRecord, revisionKey, joinPieces } from './changes.ts'
 import { parseMessage } from './continued.ts'
 import { bucketsOf, compactedRevision, mainRevision } from './snapshot-contents.ts'
 
 /**
- * The longest TTL of a lock. Locks and heartbeats use 15 s (kube-apiserver), 25 s (Cilium), 30 s (Patroni) or 60 s
- * (etcd's own mutex), and users raise these. Data has 15 minutes (Cilium) or an hour (events of Kubernetes).
+ * A key counts as a client's lock if its lease has at most this TTL. Locks and heartbeats use between 15 seconds
+ * (kube-apiserver) and 60 (etcd's own mutex), and users raise that. Leases of data last 15 minutes (Cilium) or an hour
+ * (events of Kubernetes).
  */
 export const maxLockTtlS = 300
 
-/** A key with a short lease. The key and the value are in Latin-1. */
+/**
+ * A key with a short lease, such as a client's lock, leader key or heartbeat. This file finds such keys in etcd's
+ * database file, and removes them from it. The key and the value are in Latin-1.
+ */
 export interface Lock extends Pick<KeyValue, 'lease' | 'createRevision' | 'version'> {
   key: string
   value: string
@@ -30,15 +34,15 @@ export function storedTtls(read: ReadBytes, sizeBytes: number): Map<bigint, numb
   return new Map(leasesIn(read, sizeBytes).map(({ id, ttlS }) => [id, ttlS]))
 }
 
-export function shortOf(ttls: ReadonlyMap<bigint, number>): Map<bigint, number> {
+export function onlyShortLeases(ttls: ReadonlyMap<bigint, number>): Map<bigint, number> {
   return new Map([...ttls].filter(([, ttlS]) => ttlS <= maxLockTtlS))
 }
 
 export function shortLeases(read: ReadBytes, sizeBytes: number): Map<bigint, number> {
-  return shortOf(storedTtls(read, sizeBytes))
+  return onlyShortLeases(storedTtls(read, sizeBytes))
 }
 
-/** Reads the whole database. */
+/** Returns the keys whose current lease is short. Reads the whole database. */
 export function storedLocks(read: ReadBytes, sizeBytes: number): Lock[] {
   const leases = shortLeases(read, sizeBytes)
   const locks = new Map<string, Lock>()
@@ -61,34 +65,44 @@ export function storedRevision(read: ReadBytes, sizeBytes: number): number {
   return Math.max(lastRecord(read, sizeBytes).revision, compactedRevision(read, sizeBytes))
 }
 
+/** The keys and leases to delete from a database. */
 export interface Removal {
   keys: readonly string[]
   leases: ReadonlySet<bigint>
-  /** Keys of these leases that stay, each with the ID of a new lease of the same TTL. */
+  /** Keys that must stay although their lease is deleted. Each moves to a new lease with the same TTL and ID `to`. */
   moves: readonly { lock: Lock; to: bigint }[]
 }
 
-/** Deletes keys and leases in one transaction. Returns undefined if that has been done already. */
+/**
+ * Returns the changes to the database file that delete these keys and leases in one revision, or undefined if they are
+ * deleted already.
+ */
 export function removalPatch(
   read: ReadBytes,
   sizeBytes: number,
   { keys, leases, moves }: Removal,
 ): DatabasePatch | undefined {
   const last = lastRecord(read, sizeBytes)
-  // etcd panics at its start if a key is deleted twice. A restore patches its data at most twice.
+  // Skip keys that are deleted already, because etcd panics at its start if a key is deleted twice. A restore patches
+  // its data at most twice, so the last two revisions are enough to check.
   const deleted = changesAfter(read, sizeBytes, last.revision - 2).filter(({ lease }) => lease === 0n)
-  const isDeleted = new Set(deleted.map(({ key }) => key))
-  const left = keys.filter((key) => !isDeleted.has(key))
-  const all = leases.size === 0 ? [] : leasesIn(read, sizeBytes)
-  if (left.length === 0 && !all.some(({ id }) => leases.has(id))) return undefined
-  // A restore compacts up to its empty record. Deletions in that revision leave no revision at which the keys exist.
-  const [revision, first] = last.isEmpty ? [last.revision, last.place + 1] : [storedRevision(read, sizeBytes) + 1, 0]
+  const deletedKeys = new Set(deleted.map(({ key }) => key))
+  const keysToDelete = keys.filter((key) => !deletedKeys.has(key))
+  const storedLeases = leases.size === 0 ? [] : leasesIn(read, sizeBytes)
+  if (keysToDelete.length === 0 && !storedLeases.some(({ id }) => leases.has(id))) return undefined
+  // etcdutl raises the revision in a restore by writing an empty record, and marks all before it as compacted. If that
+  // record is the last one, add the deletions to its revision, so that the keys cannot be read at any.
+  const [revision, firstSubRevision] = last.isEmpty
+    ? [last.revision, last.subRevision + 1]
+    : [storedRevision(read, sizeBytes) + 1, 0]
   const changes = [
-    ...left.map((key) => ({ isDeletion: true, record: encode([[1, Buffer.from(key, 'latin1')]]) })),
+    ...keysToDelete.map((key) => ({ isDeletion: true, record: encodeProtobuf([[1, Buffer.from(key, 'latin1')]]) })),
     ...moves.map(({ lock, to }) => ({ isDeletion: false, record: movedRecord(lock, to, revision) })),
-  ].map(({ isDeletion, record }, index) => [revisionKey(revision, first + index, isDeletion), record] as const)
+  ].map(
+    ({ isDeletion, record }, index) => [revisionKey(revision, firstSubRevision + index, isDeletion), record] as const,
+  )
   const newIds = new Map(moves.map(({ lock, to }) => [lock.lease, to]))
-  const lease = all.flatMap(({ id, ttlS, record }) => {
+  const remainingLeases = storedLeases.flatMap(({ id, ttlS, record }) => {
     const newId = newIds.get(id)
     if (newId !== undefined) return [leaseRecord(newId, ttlS)]
     return leases.has(id) ? [] : [record]
@@ -96,7 +110,7 @@ export function removalPatch(
   return replaceBuckets(
     read,
     sizeBytes,
-    leases.size === 0 ? {} : { lease },
+    leases.size === 0 ? {} : { lease: remainingLeases },
     changes.length === 0 ? {} : { key: changes },
   )
 }
@@ -111,43 +125,51 @@ function leaseRecord(id: bigint, ttlS: number): [Buffer, Buffer] {
   const key = Buffer.alloc(8)
   key.writeBigInt64BE(id)
   // oxfmt-ignore
-  return [key, encode([[1, id], [2, ttlS]])]
+  return [key, encodeProtobuf([[1, id], [2, ttlS]])]
 }
+
+/** A lease's record has only three numbers: its ID (field 1), its TTL (field 2), and the remaining time. */
+const maxLeaseRecordBytes = 100
 
 function leasesIn(read: ReadBytes, sizeBytes: number): { id: bigint; ttlS: number; record: [Buffer, Buffer] }[] {
   const leases: ReturnType<typeof leasesIn> = []
-  const { database, bucket } = open(read, sizeBytes, 'lease')
+  const { database, bucket } = openBucket(read, sizeBytes, 'lease')
   if (bucket !== undefined)
     database.each(bucket, ({ key, sizeBytes: size, value }) => {
-      if (size > 100) throw new BrokenDatabase('one of its leases is damaged')
-      const stored = whole(size, value)
+      if (size > maxLeaseRecordBytes) throw new BrokenDatabase('one of its leases is damaged')
+      const stored = joinPieces(size, value)
       const lease = parseMessage(stored)
       leases.push({ id: lease.bigint(1), ttlS: lease.number(2), record: [key, stored] })
     })
   return leases
 }
 
+/** Visits the changes of all keys from the revision `from` on. Skips the empty record that a restore writes. */
 function eachRecord(read: ReadBytes, sizeBytes: number, from: number, take: (record: KeyValue) => unknown): void {
-  const { database, bucket } = open(read, sizeBytes, 'key')
+  const { database, bucket } = openBucket(read, sizeBytes, 'key')
   if (bucket === undefined) return
   database.each(
     bucket,
-    ({ sizeBytes: size, value }) => void (size > 0 && take(keyValueOf(parseMessage(whole(size, value))))),
+    ({ sizeBytes: size, value }) => void (size > 0 && take(keyValueOf(parseMessage(joinPieces(size, value))))),
     revisionKey(Math.max(from, 0)),
   )
 }
 
-function lastRecord(read: ReadBytes, sizeBytes: number): { revision: number; place: number; isEmpty: boolean } {
-  const { database, bucket } = open(read, sizeBytes, 'key')
-  let last = { revision: 0, place: 0, isEmpty: false }
+function lastRecord(read: ReadBytes, sizeBytes: number): { revision: number; subRevision: number; isEmpty: boolean } {
+  const { database, bucket } = openBucket(read, sizeBytes, 'key')
+  let last = { revision: 0, subRevision: 0, isEmpty: false }
   if (bucket !== undefined)
     database.each(database.rightEdge(bucket).leaf, ({ key, sizeBytes: size }) => {
-      last = { revision: mainRevision(key), place: Number(key.readBigUInt64BE(9)), isEmpty: size === 0 }
+      last = { revision: mainRevision(key), subRevision: Number(key.readBigUInt64BE(9)), isEmpty: size === 0 }
     })
   return last
 }
 
-function open(read: ReadBytes, sizeBytes: number, name: string): { database: Database; bucket: Bucket | undefined } {
-  const database = new Database(read, readMeta(read, sizeBytes))
+function openBucket(
+  read: ReadBytes,
+  sizeBytes: number,
+  name: string,
+): { database: BboltDatabase; bucket: Bucket | undefined } {
+  const database = new BboltDatabase(read, readMeta(read, sizeBytes))
   return { database, bucket: bucketsOf(database).find((each) => each.name === name)?.bucket }
 }

@@ -16,8 +16,8 @@ export function packedFormat(start: Uint8Array, path: string): PackedFormat | un
   if (isTar(start)) return { is: 'a tar archive', next: `unpack it first: tar -xf ${path}` }
   if (begins('1f8b') && isTar(unzipped(start)))
     return { is: 'a tar archive, compressed with gzip', next: `unpack it first: tar -xzf ${path}` }
-  const found = compressed.find(({ magic }) => begins(magic))
-  return found && { is: `compressed with ${found.by}`, next: `unpack it first: ${found.command} ${path}` }
+  const format = compressed.find(({ magic }) => begins(magic))
+  return format && { is: `compressed with ${format.by}`, next: `unpack it first: ${format.command} ${path}` }
 }
 
 const compressed = [

@@ -2,7 +2,7 @@ import { Worker } from 'node:worker_threads'
 
 import { BrokenDatabase } from './bbolt-bytes.ts'
 import { jobs, type JobInput, type JobName, type Report } from './jobs.ts'
-import type { Answer, Order } from './worker.ts'
+import type { WorkerAnswer, Order } from './worker.ts'
 
 export interface JobOptions {
   signal?: AbortSignal | undefined
@@ -25,6 +25,7 @@ export async function runJob<N extends JobName>(
 ): Promise<Result<N>> {
   signal?.throwIfAborted()
   if (input.growth === undefined && input.sizeBytes < threadFromBytes) return jobs[name](input, onReport) as Result<N>
+  // Counts the worker's reports that are not handled yet. The worker waits while there are too many.
   const unread = new Int32Array(new SharedArrayBuffer(4))
   const worker = new Worker(entry, {
     workerData: { name, input, unread } satisfies Order,
@@ -33,7 +34,7 @@ export async function runJob<N extends JobName>(
   })
   const { promise, resolve, reject } = Promise.withResolvers<Result<N>>()
   const abort = (): void => reject(signal?.reason)
-  const handle = (answer: Answer): void => {
+  const handle = (answer: WorkerAnswer): void => {
     if ('result' in answer) return resolve(answer.result as Result<N>)
     if ('broken' in answer) return reject(new BrokenDatabase(answer.broken))
     try {

@@ -1,7 +1,8 @@
 import { statSync, utimesSync } from 'node:fs'
 
-// A snapshot does not contain its time, and a copied file is newer than its data. So the fraction of a second in the
-// time of a saved file is derived from its checksum. A copy that has got a new time lacks that mark.
+// A snapshot does not contain the time at which it was taken, and the modification time of a copy is too new. So a
+// saved file gets a mark: the fraction of a second in its modification time is derived from its checksum. If a copy has
+// a new modification time, it lacks the mark, and its age is unknown.
 
 interface Snapshot {
   file: string
@@ -23,6 +24,7 @@ export function savedTime({ file, sha256 }: Snapshot): string | undefined {
   return isMarked ? new Date(1000 * Math.floor(seconds)).toISOString() : undefined
 }
 
+/** Maps the checksum to a fraction from 0.01 to 0.99, so that a time in whole seconds never looks marked. */
 function markOf(sha256: string): number {
   return 0.01 + (0.98 * Number.parseInt(sha256.slice(0, 8), 16)) / 2 ** 32
 }

@@ -1,6 +1,6 @@
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
-import { Database, type Element } from './bbolt.ts'
+import { BboltDatabase, type BucketElement } from './bbolt.ts'
 import { Crc32c } from './crc32c.ts'
 import { liveKeys } from './live-keys.ts'
 
@@ -29,7 +29,7 @@ export interface SnapshotContents {
 
 /** One value or deletion of a key. */
 export interface StoredRevision {
-  /** Only valid during the call. */
+  /** The buffer is only valid during the call of `onRevision`. */
   key: Buffer
   sizeBytes: number
   /** 1 if it creates the key, -1 if it deletes it, else 0. Undefined if there are too many keys to count. */
@@ -41,10 +41,13 @@ export interface StoredRevision {
 
 export type OnRevision = (revision: StoredRevision) => void
 
-/** Throws `BrokenDatabase`. `sizeBytes` does not include the checksum at the end of the file. */
+/**
+ * Reads the whole bbolt database of a snapshot, and summarizes it. Calls `onRevision` for each stored change of a key.
+ * `sizeBytes` does not include the checksum at the end of the file. Throws `BrokenDatabase` if it is invalid.
+ */
 export function snapshotContents(read: ReadBytes, sizeBytes: number, onRevision?: OnRevision): SnapshotContents {
   const meta = readMeta(read, sizeBytes)
-  const database = new Database(read, meta)
+  const database = new BboltDatabase(read, meta)
   const hash = new Crc32c()
   const keys = liveKeys()
   let records = 0
@@ -54,38 +57,40 @@ export function snapshotContents(read: ReadBytes, sizeBytes: number, onRevision?
   let alarms = 0
   for (const { name, bucket } of bucketsOf(database)) {
     hash.update(Buffer.from(name, 'latin1'))
-    const holdsRevisions = name === revisions
+    const holdsRevisions = name === revisionsBucket
     if (holdsRevisions) revision = 0
     database.each(bucket, (element) => {
       if (element.isBucket) throw new BrokenDatabase('it has a bucket within a bucket, which etcd never makes')
+      // In the bucket of revisions, `element.key` is the revision. The key that clients see is inside the value.
       let key: Buffer | undefined
       hash.update(element.key)
       element.value((piece) => {
         hash.update(piece)
-        if (holdsRevisions) key ??= keyOf(piece)
+        if (holdsRevisions) key ??= keyOfRevision(piece)
       })
       records++
       if (holdsRevisions) {
         revision = mainRevision(element.key)
         // `snapshot restore --bump-revision` writes an empty revision without a key, to raise the revision number.
         if (element.sizeBytes === 0) return
-        key ??= noKey()
-        const before = keys.count() ?? 0
-        const isDeletion = element.key.length === deletedBytes
+        key ??= throwInvalidValue()
+        const countBefore = keys.count() ?? 0
+        const isDeletion = element.key.length === deletionKeyBytes
         if (isDeletion) keys.remove(key)
         else keys.put(key)
-        const after = keys.count()
+        const countAfter = keys.count()
         onRevision?.({
           key,
           sizeBytes: element.sizeBytes,
-          addedKeys: after === undefined ? undefined : after - before,
+          addedKeys: countAfter === undefined ? undefined : countAfter - countBefore,
           isDeletion,
           value: (take) => element.value(take),
         })
       } else if (name === 'alarm') alarms++
       else if (name === 'auth' && element.key.toString() === 'authEnabled')
         element.value((piece) => (authEnabled = piece[0] === 1))
-      else if (name === 'cluster' && element.key.toString() === 'clusterVersion') clusterVersion = shortText(element)
+      else if (name === 'cluster' && element.key.toString() === 'clusterVersion')
+        clusterVersion = versionInElement(element)
     })
   }
   if (revision === undefined) throw new BrokenDatabase('it is a database, but not from etcd: it has no bucket `key`')
@@ -107,7 +112,7 @@ export function snapshotContents(read: ReadBytes, sizeBytes: number, onRevision?
  * compaction has removed the last deletions.
  */
 export function compactedRevision(read: ReadBytes, sizeBytes: number): number {
-  const database = new Database(read, readMeta(read, sizeBytes))
+  const database = new BboltDatabase(read, readMeta(read, sizeBytes))
   const meta = bucketsOf(database).find(({ name }) => name === 'meta')
   let revision = 0
   if (meta !== undefined)
@@ -119,16 +124,17 @@ export function compactedRevision(read: ReadBytes, sizeBytes: number): number {
 }
 
 /** The bucket with all revisions of all keys. */
-const revisions = 'key'
+const revisionsBucket = 'key'
 /** The revision of a deletion ends with a `t`, so it is one byte longer. */
-const deletedBytes = 18
-const mostBuckets = 1000
+const deletionKeyBytes = 18
+/** Limits far above those of etcd's own buckets. A database that exceeds one is not from etcd. */
+const maxBuckets = 1000
 const longestName = 255
 
-export function bucketsOf(database: Database): { name: string; bucket: ReturnType<Database['root']> }[] {
-  const buckets: { name: string; bucket: ReturnType<Database['root']> }[] = []
+export function bucketsOf(database: BboltDatabase): { name: string; bucket: ReturnType<BboltDatabase['root']> }[] {
+  const buckets: { name: string; bucket: ReturnType<BboltDatabase['root']> }[] = []
   database.each(database.root(), (element) => {
-    if (!element.isBucket || element.key.length > longestName || buckets.length >= mostBuckets)
+    if (!element.isBucket || element.key.length > longestName || buckets.length >= maxBuckets)
       throw new BrokenDatabase('it is a database, but not from etcd: it has other buckets')
     buckets.push({ name: element.key.toString('latin1'), bucket: element.bucket() })
   })
@@ -136,31 +142,35 @@ export function bucketsOf(database: Database): { name: string; bucket: ReturnTyp
 }
 
 /** Reads the key of a revision: the first field of etcd's KeyValue, a protobuf message. */
-export function keyOf(value: Uint8Array): Buffer {
-  let [length, at] = [0, 1]
+export function keyOfRevision(value: Uint8Array): Buffer {
+  let length = 0
+  let offset = 1
+  // The field's tag is followed by the key's length, as a varint of at most four bytes.
   for (let shift = 0; value[0] === keyTag && shift < 28; shift += 7) {
-    const byte = value[at++] ?? 0
+    const byte = value[offset++] ?? 0
     length += (byte & 0x7f) * 2 ** shift
     if (byte < 0x80) break
   }
-  if (length === 0 || at + length > value.length) return noKey()
-  return Buffer.from(value.buffer, value.byteOffset + at, length)
+  if (length === 0 || offset + length > value.length) return throwInvalidValue()
+  return Buffer.from(value.buffer, value.byteOffset + offset, length)
 }
 
-function noKey(): never {
+function throwInvalidValue(): never {
   throw new BrokenDatabase('it has a value that etcd never writes')
 }
 
+/** Protobuf's tag for a byte string in field 1. */
 const keyTag = 0x0a
 
 /** A revision has eight bytes for its number, `_`, eight bytes for the change within it, and `t` for a deletion. */
 export function mainRevision(key: Buffer): number {
-  const whole = key.length >= 17 && key.length <= 18 && key[8] === 0x5f ? Number(key.readBigUInt64BE(0)) : Number.NaN
-  if (Number.isSafeInteger(whole)) return whole
+  const revision = key.length >= 17 && key.length <= 18 && key[8] === 0x5f ? Number(key.readBigUInt64BE(0)) : Number.NaN
+  if (Number.isSafeInteger(revision)) return revision
   throw new BrokenDatabase('it has a revision in an invalid form')
 }
 
-export function shortText(element: Element): string | null {
+/** Returns the element's value if it is a version such as `3.6.0`. */
+export function versionInElement(element: BucketElement): string | null {
   if (element.sizeBytes > 20) return null
   const pieces: Buffer[] = []
   element.value((piece) => pieces.push(Buffer.from(piece)))

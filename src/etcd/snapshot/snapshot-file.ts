@@ -14,60 +14,60 @@ export interface OpenFile {
   descriptor: number
 }
 
-/** Opens a snapshot for `work`, and explains why it cannot be read. */
+/** Opens a snapshot file for `work`. If it is unreadable or no valid database, throws an error with advice. */
 export async function withSnapshotFile<T>(file: string, work: (open: OpenFile) => Promise<T>): Promise<T> {
   const path = resolve(file)
-  const descriptor = opened(path)
+  const descriptor = openRegularFile(path)
   try {
     return await work({ path, descriptor })
   } catch (error) {
-    throw explained(path, error)
+    throw explainError(path, error)
   } finally {
     closeSync(descriptor)
   }
 }
 
-/** The same for work that reads only a few pages. */
-export function glanceAt<T>(file: string, work: (open: OpenFile) => T): T {
+/** Like `withSnapshotFile`, but synchronous, for work that reads only a few pages. */
+export function withSnapshotFileSync<T>(file: string, work: (open: OpenFile) => T): T {
   const path = resolve(file)
-  const descriptor = opened(path)
+  const descriptor = openRegularFile(path)
   try {
     return work({ path, descriptor })
   } catch (error) {
-    throw explained(path, error)
+    throw explainError(path, error)
   } finally {
     closeSync(descriptor)
   }
 }
 
-/** Explains a file without a correct checksum at its end. */
-export function notProven({ path, descriptor }: OpenFile, sizeBytes: number, broken: string): DeployError {
-  return noSnapshot(path, ...(why(path, descriptor, sizeBytes) ?? [broken, another()]))
+/** The error for a file without a correct checksum at its end. It gives `reason` unless the first bytes tell more. */
+export function badChecksumError({ path, descriptor }: OpenFile, sizeBytes: number, reason: string): DeployError {
+  return noSnapshot(path, ...(explainByFirstBytes(path, descriptor, sizeBytes) ?? [reason, otherSnapshotAdvice()]))
 }
 
-function explained(path: string, error: unknown): unknown {
-  if (error instanceof BrokenDatabase) return noSnapshot(path, error.message, foreign)
+function explainError(path: string, error: unknown): unknown {
+  if (error instanceof BrokenDatabase) return noSnapshot(path, error.message, wrongFileAdvice)
   return (error as NodeJS.ErrnoException | undefined)?.syscall === undefined ? error : unreadable(path, error)
 }
 
-function another(): string {
+function otherSnapshotAdvice(): string {
   return `use another snapshot (${suggest`snapshot save FILE`}), or copy this one again from its original location`
 }
-const foreign =
+const wrongFileAdvice =
   'check that this is the right file: snapshots are written by etcd-deploy snapshot save or etcdctl snapshot save'
 
-function opened(path: string): number {
+function openRegularFile(path: string): number {
   try {
     // Check this first, as opening a named pipe would wait for a writer.
     if (statSync(path).isFile()) return openSync(path, 'r')
   } catch (error) {
     throw unreadable(path, error, exitCode.usage)
   }
-  throw usageError(`${path} is not a file`, databaseIn(path) ?? 'name the snapshot itself')
+  throw usageError(`${path} is not a file`, databaseAdvice(path) ?? 'name the snapshot itself')
 }
 
 /** The data directory of a member contains a database that can be restored like a snapshot. */
-function databaseIn(directory: string): string | undefined {
+function databaseAdvice(directory: string): string | undefined {
   const database = ['member/snap/db', 'snap/db', 'db']
     .map((path) => join(directory, path))
     .find((path) => existsSync(path))
@@ -75,17 +75,24 @@ function databaseIn(directory: string): string | undefined {
 }
 
 /** Explains by its first bytes why a file is not a snapshot. Returns undefined if it may be a damaged snapshot. */
-function why(path: string, descriptor: number, sizeBytes: number): [message: string, next: string] | undefined {
-  if (sizeBytes === 0) return ['it is empty', another()]
+function explainByFirstBytes(
+  path: string,
+  descriptor: number,
+  sizeBytes: number,
+): [message: string, next: string] | undefined {
+  if (sizeBytes === 0) return ['it is empty', otherSnapshotAdvice()]
   const start = bytesOf(descriptor)(0, Math.min(sizeBytes, packedStartBytes))
   const packed = packedFormat(start, path)
   if (packed !== undefined) return [`it is ${packed.is}`, packed.next]
+  // bbolt's magic number follows the header of the first page, in either byte order.
   const magic = Buffer.from(start.subarray(16, 20)).toString('hex')
-  if (magic !== 'edda0ced' && magic !== 'ed0cdaed') return ['it does not begin like a snapshot of etcd', foreign]
+  if (magic !== 'edda0ced' && magic !== 'ed0cdaed')
+    return ['it does not begin like a snapshot of etcd', wrongFileAdvice]
+  // A file of only whole pages is a database without the checksum that a snapshot has after them.
   if (sizeBytes % pageBytes !== 0) return undefined
   return [
     'it has no SHA-256 at its end: it is either incomplete or a copy of a member’s own file (member/snap/db), which cannot be verified',
-    `${another()}; --skip-hash-check accepts such a copy, at your own risk`,
+    `${otherSnapshotAdvice()}; --skip-hash-check accepts such a copy, at your own risk`,
   ]
 }
 

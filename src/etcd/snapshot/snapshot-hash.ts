@@ -1,8 +1,8 @@
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
-import { Database, type Element } from './bbolt.ts'
+import { BboltDatabase, type BucketElement } from './bbolt.ts'
 import { Crc32c } from './crc32c.ts'
-import { bucketsOf, compactedRevision, keyOf, mainRevision, shortText } from './snapshot-contents.ts'
+import { bucketsOf, compactedRevision, keyOfRevision, mainRevision, versionInElement } from './snapshot-contents.ts'
 
 export interface KeysHash {
   /** The value that `etcdctl endpoint hashkv` prints for a member with this data. */
@@ -17,49 +17,52 @@ export interface KeysHash {
  * of a key. Throws `BrokenDatabase`.
  */
 export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
-  const each = (desired: string, take: (element: Element) => void): void => {
-    const database = new Database(read, readMeta(read, sizeBytes))
-    for (const { name, bucket } of bucketsOf(database)) if (name === desired) database.each(bucket, take)
+  const each = (bucketName: string, take: (element: BucketElement) => void): void => {
+    const database = new BboltDatabase(read, readMeta(read, sizeBytes))
+    for (const { name, bucket } of bucketsOf(database)) if (name === bucketName) database.each(bucket, take)
   }
   const compacted = compactedRevision(read, sizeBytes)
+  // For each key that exists, the index of its last record.
   const present = new Map<string, number>()
-  let place = 0
+  let index = 0
   if (compacted > 0)
     each('key', (element) => {
       if (isDeletion(element)) present.delete(nameIn(element))
-      else present.set(nameIn(element), place)
-      place++
-      if (present.size > mostKeys) throw new BrokenDatabase('it has too many keys')
+      else present.set(nameIn(element), index)
+      index++
+      if (present.size > maxKeys) throw new BrokenDatabase('it has too many keys')
     })
-  const kept = new Set(present.values())
+  const presentIndexes = new Set(present.values())
   const hash = new Crc32c()
   hash.update(Buffer.from('key'))
-  place = -1
+  index = -1
   each('key', (element) => {
-    place++
+    index++
     const revision = mainRevision(element.key)
-    // If no key is left, etcd skips nothing but the deletion at which it has compacted.
-    if (revision <= compacted && kept.size > 0 && !kept.has(place)) return
+    // Up to the compaction, etcd hashes only the records that are the present value of a key. If no key exists any
+    // more, it hashes all records instead, except a deletion at the revision of the compaction.
+    if (revision <= compacted && presentIndexes.size > 0 && !presentIndexes.has(index)) return
     if (revision === compacted && isDeletion(element)) return
     hash.update(element.key)
     element.value((piece) => hash.update(piece))
   })
   let clusterVersion: string | null = null
   each('cluster', (element) => {
-    if (element.key.toString() === 'clusterVersion') clusterVersion = shortText(element)
+    if (element.key.toString() === 'clusterVersion') clusterVersion = versionInElement(element)
   })
   return { hash: hash.digest(), clusterVersion }
 }
 
-const mostKeys = 3_000_000
+const maxKeys = 3_000_000
 
-function isDeletion({ key }: Element): boolean {
+/** etcd appends a `t` to the 17 bytes of a revision if the change is a deletion. */
+function isDeletion({ key }: BucketElement): boolean {
   return key.length === 18
 }
 
 /** A restore raises the revision with an empty record, which etcd takes for a key without a name. */
-function nameIn(element: Element): string {
+function nameIn(element: BucketElement): string {
   let name: string | undefined
-  if (element.sizeBytes > 0) element.value((piece) => (name ??= keyOf(piece).toString('latin1')))
+  if (element.sizeBytes > 0) element.value((piece) => (name ??= keyOfRevision(piece).toString('latin1')))
   return name ?? ''
 }

@@ -6,7 +6,7 @@ import type { Report, SummedRevision } from './jobs.ts'
 import { knownFacts } from './known-facts.ts'
 import { runJob } from './run-job.ts'
 import { compactedRevision, type SnapshotContents } from './snapshot-contents.ts'
-import { glanceAt, notProven, withSnapshotFile, type OpenFile } from './snapshot-file.ts'
+import { withSnapshotFileSync, badChecksumError, withSnapshotFile, type OpenFile } from './snapshot-file.ts'
 import type { KeysHash } from './snapshot-hash.ts'
 import { pageBytes, sumBytes } from './snapshot-sum.ts'
 
@@ -24,8 +24,8 @@ export interface SnapshotStatus extends SnapshotContents {
 }
 
 /**
- * The facts about a snapshot that a restore needs. If the checksum is correct, the contents are optional, because
- * etcd's own tool may be able to read a file that this code cannot.
+ * The facts about a snapshot that a restore needs. The contents are optional, because etcd's own tool may be able to
+ * restore a file that this code cannot read.
  */
 export type SnapshotToRestore = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha256' | 'isProven'> &
   Partial<SnapshotContents>
@@ -38,11 +38,12 @@ export interface ReadOptions {
   onRevision?: (revision: SummedRevision) => void
 }
 
+/** Like `snapshotStatus`, but accepts contents that this code cannot read if the checksum is correct. */
 export function snapshotToRestore(file: string, options: ReadOptions): Promise<SnapshotToRestore> {
   return withSnapshotFile(file, async (open) => {
-    const { proof, contents } = await read(open, options)
-    if (!(contents instanceof BrokenDatabase)) return { ...proof, ...contents }
-    if (proof.isProven) return proof
+    const { fileFacts, contents } = await readSnapshot(open, options)
+    if (!(contents instanceof BrokenDatabase)) return { ...fileFacts, ...contents }
+    if (fileFacts.isProven) return fileFacts
     throw contents
   })
 }
@@ -50,21 +51,25 @@ export function snapshotToRestore(file: string, options: ReadOptions): Promise<S
 /** Reads a snapshot on the controller: verifies its checksum, and reads its contents. */
 export function snapshotStatus(file: string, options: ReadOptions = {}): Promise<SnapshotStatus> {
   return withSnapshotFile(file, async (open) => {
-    const { proof, contents } = await read(open, options)
+    const { fileFacts, contents } = await readSnapshot(open, options)
     if (contents instanceof BrokenDatabase) throw contents
-    return { ...proof, ...contents }
+    return { ...fileFacts, ...contents }
   })
 }
 
-/** Returns undefined if this code cannot read the file, or if it has too many keys. */
-export function keysHashOf(
+/**
+ * Hashes all keys and values as etcd does. Returns undefined if this code cannot read the file, or if it has too many
+ * keys.
+ */
+export function readKeysHash(
   file: string,
   { signal, onProgress }: Pick<ReadOptions, 'signal' | 'onProgress'> = {},
 ): Promise<KeysHash | undefined> {
   return withSnapshotFile(file, async ({ descriptor }) => {
     const { size } = fstatSync(descriptor)
+    // Leave out the checksum after the last whole page.
     const input = { descriptor, sizeBytes: size - (size % pageBytes) }
-    // After a compaction, the job needs two passes.
+    // The job reads a compacted database twice, so the progress may start again at 0.
     const onReport = (report: Report): void =>
       void ('readBytes' in report && onProgress?.(report.readBytes % size, size))
     try {
@@ -76,28 +81,30 @@ export function keysHashOf(
   })
 }
 
-/** The revision that a member with this data reports. */
+/** The revision that a member with this data reports. An empty cluster is at revision 1. */
 export function servedRevision({
   file,
   revision,
   totalSizeBytes,
 }: Pick<SnapshotStatus, 'file' | 'revision' | 'totalSizeBytes'>): number {
-  return glanceAt(file, ({ descriptor }) =>
+  return withSnapshotFileSync(file, ({ descriptor }) =>
     Math.max(1, revision, compactedRevision(bytesOf(descriptor), totalSizeBytes)),
   )
 }
 
-/** Computes the checksum and reads the contents side by side, unless this run knows them already. */
-async function read(open: OpenFile, { skipHashCheck = false, signal, onProgress, onRevision }: ReadOptions) {
+/** Computes the checksum and reads the contents in two parallel jobs. `knownFacts` caches both for this process. */
+async function readSnapshot(open: OpenFile, { skipHashCheck = false, signal, onProgress, onRevision }: ReadOptions) {
   const { path, descriptor } = open
-  const known = knownFacts(descriptor)
+  const cached = knownFacts(descriptor)
   const { size: sizeBytes } = fstatSync(descriptor)
+  // A snapshot consists of whole pages, followed by a SHA-256.
   const hasSum = sizeBytes % pageBytes === sumBytes
-  const isProven = !skipHashCheck || hasSum
-  if (isProven && !hasSum)
-    throw notProven(open, sizeBytes, `its size, ${sizeBytes} bytes, is not that of a complete snapshot`)
+  // `skipHashCheck` only excuses a missing checksum. One that exists is always verified.
+  const verifiesSum = !skipHashCheck || hasSum
+  if (verifiesSum && !hasSum)
+    throw badChecksumError(open, sizeBytes, `its size, ${sizeBytes} bytes, is not that of a complete snapshot`)
   const stop = new AbortController()
-  const readBytes = { sum: known.sum === undefined ? 0 : sizeBytes, contents: 0 }
+  const readBytes = { sum: cached.sum === undefined ? 0 : sizeBytes, contents: 0 }
   const optionsOf = (job: keyof typeof readBytes) => ({
     signal: signal === undefined ? stop.signal : AbortSignal.any([signal, stop.signal]),
     onReport(report: Report): void {
@@ -105,24 +112,25 @@ async function read(open: OpenFile, { skipHashCheck = false, signal, onProgress,
         for (const each of report.revisions) onRevision?.({ ...each, key: Buffer.from(each.key, 'latin1') })
       else {
         readBytes[job] = report.readBytes
+        // Show the progress of the slower job.
         onProgress?.(Math.min(readBytes.sum, readBytes.contents), sizeBytes)
       }
     },
   })
 
   async function verify(): Promise<string> {
-    const { broken, sha256 } = (known.sum ??= await runJob('sum', { descriptor, sizeBytes }, optionsOf('sum')))
-    if (isProven && broken !== undefined) throw notProven(open, sizeBytes, broken)
+    const { broken, sha256 } = (cached.sum ??= await runJob('sum', { descriptor, sizeBytes }, optionsOf('sum')))
+    if (verifiesSum && broken !== undefined) throw badChecksumError(open, sizeBytes, broken)
     return sha256
   }
 
-  async function walk(): Promise<SnapshotContents | BrokenDatabase> {
+  async function readContents(): Promise<SnapshotContents | BrokenDatabase> {
     const listsRevisions = onRevision !== undefined
-    const input = { descriptor, sizeBytes: isProven ? sizeBytes - sumBytes : sizeBytes, listsRevisions }
+    const input = { descriptor, sizeBytes: verifiesSum ? sizeBytes - sumBytes : sizeBytes, listsRevisions }
     try {
-      if (known.contents === undefined || listsRevisions)
-        known.contents = await runJob('contents', input, optionsOf('contents'))
-      return known.contents
+      if (cached.contents === undefined || listsRevisions)
+        cached.contents = await runJob('contents', input, optionsOf('contents'))
+      return cached.contents
     } catch (error) {
       // Return the error instead of throwing it, so that a wrong checksum can be reported as the cause.
       if (error instanceof BrokenDatabase) return error
@@ -132,11 +140,12 @@ async function read(open: OpenFile, { skipHashCheck = false, signal, onProgress,
     }
   }
 
-  const both = [verify(), walk()] as const
+  const both = [verify(), readContents()] as const
   try {
     const [sha256, contents] = await Promise.all(both)
-    return { proof: { file: path, sizeBytes, sha256, isProven }, contents }
+    return { fileFacts: { file: path, sizeBytes, sha256, isProven: verifiesSum }, contents }
   } finally {
+    // If one job has failed, end the other one before the caller closes the file.
     stop.abort()
     await Promise.allSettled(both)
   }

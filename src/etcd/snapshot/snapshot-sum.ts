@@ -24,20 +24,21 @@ export function snapshotSum(
 ): SnapshotSum {
   const hash = createHash('sha256')
   const buffer = Buffer.allocUnsafe(1024 * 1024)
-  let [at, sizeBytes] = [0, 0]
+  let offset = 0
+  let sizeBytes = 0
   for (sizeBytes of sizes)
     // The last bytes may be the checksum.
-    while (at < sizeBytes - sumBytes) {
-      const chunk = buffer.subarray(0, sizeBytes - sumBytes - at)
-      fill(chunk, at)
+    while (offset < sizeBytes - sumBytes) {
+      const chunk = buffer.subarray(0, sizeBytes - sumBytes - offset)
+      fill(chunk, offset)
       hash.update(chunk)
-      at += chunk.length
+      offset += chunk.length
     }
-  const tail = buffer.subarray(0, sizeBytes - at)
-  fill(tail, at)
+  const tail = buffer.subarray(0, sizeBytes - offset)
+  fill(tail, offset)
   const matches = hash.copy().digest().equals(tail)
-  const whole = hash.update(tail).copy().digest()
-  const sum = { sizeBytes, sha256: whole.toString('hex'), sha256WithSum: hash.update(whole).digest('hex') }
+  const fileDigest = hash.update(tail).copy().digest()
+  const sum = { sizeBytes, sha256: fileDigest.toString('hex'), sha256WithSum: hash.update(fileDigest).digest('hex') }
   if (sizeBytes <= sumBytes || sizeBytes % pageBytes !== sumBytes)
     return { ...sum, broken: `its size, ${sizeBytes} bytes, is not that of a complete snapshot` }
   return matches ? sum : { ...sum, broken: 'its content does not match the SHA-256 at its end' }

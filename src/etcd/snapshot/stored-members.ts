@@ -1,8 +1,8 @@
 import { parseStoredMember, type MemberEntry } from '../etcdctl-output.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
-import { Database } from './bbolt.ts'
-import { whole } from './changes.ts'
+import { BboltDatabase } from './bbolt.ts'
+import { joinPieces } from './changes.ts'
 import { bucketsOf } from './snapshot-contents.ts'
 
 export interface StoredMembers {
@@ -15,15 +15,15 @@ export interface StoredMembers {
 
 /** Reads only a few pages. Throws `BrokenDatabase`. */
 export function storedMembers(read: ReadBytes, sizeBytes: number): StoredMembers {
-  const database = new Database(read, readMeta(read, sizeBytes))
+  const database = new BboltDatabase(read, readMeta(read, sizeBytes))
   const stored: StoredMembers = { members: [], removed: [], index: 0n }
   const buckets = bucketsOf(database).filter(({ name }) => ['members', 'members_removed', 'meta'].includes(name))
   for (const { name, bucket } of buckets)
     database.each(bucket, ({ key, sizeBytes: size, value }) => {
-      if (key.toString() === 'consistent_index' && size === 8) stored.index = whole(size, value).readBigUInt64BE()
+      if (key.toString() === 'consistent_index' && size === 8) stored.index = joinPieces(size, value).readBigUInt64BE()
       if (name === 'members_removed') stored.removed.push(key.toString())
       if (name !== 'members') return
-      const member = size > 65_536 ? undefined : parseStoredMember(whole(size, value).toString())
+      const member = size > 65_536 ? undefined : parseStoredMember(joinPieces(size, value).toString())
       if (member === undefined || stored.members.length >= 1000) throw new BrokenDatabase('its member list is damaged')
       stored.members.push(member)
     })

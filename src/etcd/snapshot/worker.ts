@@ -11,12 +11,12 @@ export interface Order {
   unread: Int32Array
 }
 
-export type Answer = Report | { result: unknown } | { broken: string }
+export type WorkerAnswer = Report | { result: unknown } | { broken: string }
 
 const { name, input, unread } = workerData as Order
-const mostUnread = 8
+const maxUnread = 8
 
-function answer(message: Answer): void {
+function answer(message: WorkerAnswer): void {
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- not a window
   parentPort?.postMessage(message)
 }
@@ -25,7 +25,7 @@ function answer(message: Answer): void {
 function send(report: Report): void {
   const count = Atomics.add(unread, 0, 1) + 1
   answer(report)
-  if (count >= mostUnread) Atomics.wait(unread, 0, count)
+  if (count >= maxUnread) Atomics.wait(unread, 0, count)
 }
 
 try {

@@ -6,9 +6,17 @@ import { decodeText } from '#base/text-file.ts'
 import { readUserFileSync } from '#base/user-file.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
 import type { Cluster, Endpoints, Node, NodeName } from '#inventory/model.ts'
-import { addressesOf, endpoints, sameEndpoints, wished, type Move, type Wish } from '#inventory/move.ts'
+import {
+  addressesOf,
+  onlyEndpoints,
+  sameEndpoints,
+  endpointsAfterMove,
+  type Move,
+  type RequestedMove,
+} from '#inventory/move.ts'
 import { addressProblem, canonicalAddress } from '#inventory/network/address.ts'
 
+/** The arguments and options of `change-ip` that name new addresses or ports. */
 export interface AddressArguments {
   node?: string | undefined
   address?: string | undefined
@@ -22,8 +30,15 @@ export interface AddressArguments {
 /** Returns all endpoints that a node may have now, such as those in the inventory and in its host's settings. */
 export type KnownEndpoints = (node: Node) => readonly Endpoints[]
 
-/** Returns no wishes if the command line names no change, but only resumes one. */
-export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoints: KnownEndpoints): Wish[] {
+/**
+ * Parses the arguments of `change-ip` into one wish for each node. A wish has only what the user has typed, such as a
+ * new port; `movesOf` completes it. Returns none without such arguments, as when the command resumes a change.
+ */
+export function requestedMovesOf(
+  asked: AddressArguments,
+  cluster: Cluster,
+  knownEndpoints: KnownEndpoints,
+): RequestedMove[] {
   if (asked.map !== undefined) {
     if (asked.node !== undefined) throw usageError('--map already selects the members: omit the name')
     return mappedWishes(asked.map, cluster, knownEndpoints)
@@ -37,12 +52,13 @@ export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoin
   const { name } = nodeNamed(cluster, node)
   const wish = {
     node: name,
-    ...given('address', address),
-    ...given('peer', peer),
-    ...given('client', client),
+    ...optionalAddress('address', address),
+    ...optionalAddress('peer', peer),
+    ...optionalAddress('client', client),
     ...(peerPort === undefined ? {} : { peerPort }),
     ...(clientPort === undefined ? {} : { clientPort }),
   }
+  // Only `node` is set, so the user has named nothing to change.
   if (Object.keys(wish).length === 1)
     throw usageError(
       `name the new address or port of ${name}: ${suggest`change-ip ${name} ADDRESS`}, or --peer, --client, --peer-port, --client-port`,
@@ -50,17 +66,24 @@ export function wishesOf(asked: AddressArguments, cluster: Cluster, knownEndpoin
   return [wish]
 }
 
-/** Computes the moves. Omits members that already have the desired endpoints. */
-export function movesOf(cluster: Cluster, wishes: readonly Wish[], from: (node: Node) => Endpoints): Move[] {
+/**
+ * Completes each wish to a move, which has all old and new endpoints of the member. Omits members that already have the
+ * desired endpoints.
+ */
+export function movesOf(
+  cluster: Cluster,
+  wishes: readonly RequestedMove[],
+  presentEndpoints: (node: Node) => Endpoints,
+): Move[] {
   return wishes
     .map((wish) => {
-      const before = endpoints(from(nodeNamed(cluster, wish.node)))
-      return { node: wish.node, from: before, to: wished(before, wish) }
+      const before = onlyEndpoints(presentEndpoints(nodeNamed(cluster, wish.node)))
+      return { node: wish.node, from: before, to: endpointsAfterMove(before, wish) }
     })
     .filter((move) => !sameEndpoints(move.from, move.to))
 }
 
-function given<K extends string>(key: K, address: string | undefined): Partial<Record<K, string>> {
+function optionalAddress<K extends string>(key: K, address: string | undefined): Partial<Record<K, string>> {
   return address === undefined ? {} : ({ [key]: checked(address) } as Record<K, string>)
 }
 
@@ -71,28 +94,33 @@ function checked(address: string): string {
 }
 
 /** `text` is `OLD=NEW,OLD=NEW`, or the path of a file with one pair in each line, where `#` begins a comment. */
-function mappedWishes(text: string, cluster: Cluster, knownEndpoints: KnownEndpoints): Wish[] {
+function mappedWishes(text: string, cluster: Cluster, knownEndpoints: KnownEndpoints): RequestedMove[] {
   const wishes = new Map<NodeName, Map<string, string>>()
-  for (const [before, after] of pairs(text)) {
-    const old = canonicalAddress(before)
+  for (const [oldNameOrAddress, newAddress] of pairs(text)) {
+    const old = canonicalAddress(oldNameOrAddress)
     const nodes = cluster.nodes.filter(
-      (node) => node.name === before || knownEndpoints(node).some((place) => addressesOf(place).includes(old)),
+      (node) =>
+        node.name === oldNameOrAddress ||
+        knownEndpoints(node).some((nodeEndpoints) => addressesOf(nodeEndpoints).includes(old)),
     )
     // If the command is repeated after its end, members already have their new addresses.
     const hasMoved = cluster.nodes.some((node) =>
-      knownEndpoints(node).some((place) => addressesOf(place).includes(canonicalAddress(after))),
+      knownEndpoints(node).some((nodeEndpoints) => addressesOf(nodeEndpoints).includes(canonicalAddress(newAddress))),
     )
     if (nodes.length === 0 && hasMoved) continue
     if (nodes.length === 0) {
       const all = cluster.nodes.map(({ name, peer }) => `${peer.address} (${name})`).join(', ')
-      throw usageError(`--map: no member is at ${before}`, `the members' addresses are ${all}`)
+      throw usageError(`--map: no member is at ${oldNameOrAddress}`, `the members' addresses are ${all}`)
     }
     for (const node of nodes) {
-      const replace = wishes.get(node.name) ?? new Map<string, string>()
-      const other = replace.get(node.name === before ? node.peer.address : old)
-      if (other !== undefined && other !== canonicalAddress(after))
-        throw usageError(`--map: ${before} has two new addresses, ${other} and ${after}`, 'list each old address once')
-      wishes.set(node.name, replace.set(node.name === before ? node.peer.address : old, checked(after)))
+      const newByOld = wishes.get(node.name) ?? new Map<string, string>()
+      const earlierNewAddress = newByOld.get(node.name === oldNameOrAddress ? node.peer.address : old)
+      if (earlierNewAddress !== undefined && earlierNewAddress !== canonicalAddress(newAddress))
+        throw usageError(
+          `--map: ${oldNameOrAddress} has two new addresses, ${earlierNewAddress} and ${newAddress}`,
+          'list each old address once',
+        )
+      wishes.set(node.name, newByOld.set(node.name === oldNameOrAddress ? node.peer.address : old, checked(newAddress)))
     }
   }
   return [...wishes].map(([node, replace]) => ({ node, replace }))
@@ -100,10 +128,10 @@ function mappedWishes(text: string, cluster: Cluster, knownEndpoints: KnownEndpo
 
 function pairs(text: string): [string, string][] {
   const lines = text.includes('=') && !isFile(text) ? text.split(',') : readMap(text).split(/[\r\n,]/)
-  const words = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '')
+  const entries = lines.map((line) => line.replace(/#.*/, '').trim()).filter((line) => line !== '')
   // An empty map would count as no arguments, and the command would resume an operation or apply the inventory's edits.
-  if (words.length === 0) throw usageError(`--map: ${text} contains no addresses`, 'write one OLD=NEW in each line')
-  return words.map((line) => {
+  if (entries.length === 0) throw usageError(`--map: ${text} contains no addresses`, 'write one OLD=NEW in each line')
+  return entries.map((line) => {
     const [before, after, ...rest] = line.split(/\s*=\s*|\s+/)
     if (before === undefined || after === undefined || after === '' || rest.length > 0)
       throw usageError(`--map: "${line}" is not OLD=NEW`)

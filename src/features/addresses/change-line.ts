@@ -1,5 +1,5 @@
 import { suggest, words, type Suggestion } from '#base/suggest.ts'
-import { sameEndpoints, wished, type Move } from '#inventory/move.ts'
+import { sameEndpoints, endpointsAfterMove, type Move } from '#inventory/move.ts'
 
 /** Returns the command that restores the old addresses, or instructions if no single command can do that. */
 export function changeBackLine(moves: readonly Move[]): string {
@@ -31,12 +31,14 @@ function nodeWords([move, ...more]: readonly Move[]): Suggestion | undefined {
   return flags.length === 0 ? undefined : [node, ...flags]
 }
 
-/** `--map` replaces addresses everywhere, so it can neither change ports nor give one address two new ones. */
+/**
+ * Returns the moves as `--map`, if possible. That option can neither change ports nor give one address two new ones.
+ */
 function mapWords(moves: readonly Move[]): Suggestion | undefined {
   const pairs = moves.flatMap(({ from, to }) =>
     (['peer', 'client'] as const).map((kind) => [from[kind].address, to[kind].address] as const),
   )
   const replace = new Map(pairs.filter(([before, after]) => before !== after))
-  const isExact = moves.every(({ node, from, to }) => sameEndpoints(wished(from, { node, replace }), to))
+  const isExact = moves.every(({ node, from, to }) => sameEndpoints(endpointsAfterMove(from, { node, replace }), to))
   return isExact && replace.size > 0 ? words`--map ${[...replace].map((pair) => pair.join('=')).join(',')}` : undefined
 }

@@ -13,18 +13,27 @@ import { checkHostIsFree } from '#preflight/foreign-host.ts'
 export function checkMoves(cluster: Cluster, moves: readonly Move[], observed: ObservedState): Problem[] {
   return moves.flatMap((move) => {
     const node = cluster.nodes.find(({ name }) => name === move.node)
-    const foreign = node === undefined ? [] : checkHostIsFree(cluster, { ...node, ...move.to }, observed)
-    if (foreign.length > 0) return foreign
-    const wrong = [...otherMembers(cluster, move, observed), ...taken(cluster, moves, move), ...loopback(cluster, move)]
+    const occupiedHostProblems = node === undefined ? [] : checkHostIsFree(cluster, { ...node, ...move.to }, observed)
+    if (occupiedHostProblems.length > 0) return occupiedHostProblems
+    const addressProblems = [
+      ...checkSameMember(cluster, move, observed),
+      ...checkEndpointsFree(cluster, moves, move),
+      ...checkNotLoopback(cluster, move),
+    ]
     // If the address itself is wrong, whether the host has it does not matter.
-    return wrong.length > 0 ? wrong : [...absent(move, observed), ...inUse(cluster, move, observed)]
+    return addressProblems.length > 0
+      ? addressProblems
+      : [...checkHostHasAddress(move, observed), ...checkPortsFree(cluster, move, observed)]
   })
 }
 
-/** The host at the new address may be the host of another member, whose key is in known_hosts too. */
-function otherMembers(cluster: Cluster, { node, to }: Move, observed: ObservedState): Problem[] {
-  const on = reached(observed, node)
-  const name = on && memberNameOn(cluster, on)
+/**
+ * Refuses if the host at the new address runs another member of this cluster. SSH does not notice the mix-up, as
+ * known_hosts has the key of that host too.
+ */
+function checkSameMember(cluster: Cluster, { node, to }: Move, observed: ObservedState): Problem[] {
+  const hostState = reached(observed, node)
+  const name = hostState && memberNameOn(cluster, hostState)
   if (name === undefined || name === node) return []
   return refusalOn(node, {
     code: 'host-of-another',
@@ -37,32 +46,34 @@ function otherMembers(cluster: Cluster, { node, to }: Move, observed: ObservedSt
   })
 }
 
-/** Checks the present and the new endpoints of all other members, because etcd lists each peer URL only once. */
-function taken(cluster: Cluster, moves: readonly Move[], { node, to }: Move): Problem[] {
-  const others = cluster.nodes
+/** Refuses a new endpoint that another member has now or is moving to, because etcd lists each peer URL only once. */
+function checkEndpointsFree(cluster: Cluster, moves: readonly Move[], { node, to }: Move): Problem[] {
+  const endpointsOfOthers = cluster.nodes
     .filter(({ name }) => name !== node)
     .flatMap((other) => {
       const move = moves.find((each) => each.node === other.name)
-      const places = move === undefined ? [other] : [move.from, move.to]
-      return places.flatMap(placesIn).map((place) => ({ name: other.name, place, leaves: move !== undefined }))
+      const allEndpoints = move === undefined ? [other] : [move.from, move.to]
+      return allEndpoints
+        .flatMap(endpointTexts)
+        .map((endpoint) => ({ name: other.name, endpoint, isMoving: move !== undefined }))
     })
-  const found = others.find(({ place }) => placesIn(to).includes(place))
-  if (found === undefined) return []
+  const clash = endpointsOfOthers.find(({ endpoint }) => endpointTexts(to).includes(endpoint))
+  if (clash === undefined) return []
   return refusalOn(node, {
-    message: `${found.place} belongs to ${found.name}`,
+    message: `${clash.endpoint} belongs to ${clash.name}`,
     tried: 'compare with the present and new addresses of the other members',
-    next: found.leaves
-      ? `move ${found.name} first, with a separate command: one command cannot swap two members`
+    next: clash.isMoving
+      ? `move ${clash.name} first, with a separate command: one command cannot swap two members`
       : 'choose an address that no other member has',
   })
 }
 
-function placesIn({ peer, client }: Endpoints): string[] {
+function endpointTexts({ peer, client }: Endpoints): string[] {
   return [peer, client].map(({ address, port }) => `${address} port ${port}`)
 }
 
-/** Each host has its own loopback address, so the other members would connect to themselves. */
-function loopback({ nodes }: Cluster, { node, to: { peer } }: Move): Problem[] {
+/** Refuses a loopback address for peers, at which each of the other members would connect to itself. */
+function checkNotLoopback({ nodes }: Cluster, { node, to: { peer } }: Move): Problem[] {
   if (nodes.length === 1 || !isLoopbackHost(peer.address)) return []
   return refusalOn(node, {
     message: `${peer.address} is a loopback address, at which the other members cannot reach ${node}`,
@@ -71,16 +82,16 @@ function loopback({ nodes }: Cluster, { node, to: { peer } }: Move): Problem[] {
   })
 }
 
-/** etcd would fail to start, because it could not listen on such an address. */
-function absent({ node, from, to }: Move, observed: ObservedState): Problem[] {
-  const on = reached(observed, node)
-  if (on === undefined) return []
-  return absentAddresses([to.peer.listen, to.client.listen], on).flatMap((address) =>
+/** Refuses a listen address that the host does not have, because etcd would fail to start. */
+function checkHostHasAddress({ node, from, to }: Move, observed: ObservedState): Problem[] {
+  const hostState = reached(observed, node)
+  if (hostState === undefined) return []
+  return absentAddresses([to.peer.listen, to.client.listen], hostState).flatMap((address) =>
     refusalOn(node, {
       code: 'address-missing',
       message: `the host does not have the address ${address}, on which etcd must listen`,
       tried: 'read the addresses of its interfaces',
-      answered: on.addresses.map((each) => each.address).join(', '),
+      answered: hostState.addresses.map((each) => each.address).join(', '),
       next: [
         `add that address to the host first, and keep ${from.peer.address} until the member has moved, if possible`,
         'behind NAT: set peer.listen and client.listen in the inventory to an address of the host',
@@ -89,13 +100,14 @@ function absent({ node, from, to }: Move, observed: ObservedState): Problem[] {
   )
 }
 
-/** The restart would fail after etcd has already recorded the new peer URL. */
-function inUse(cluster: Cluster, { node, from, to }: Move, observed: ObservedState): Problem[] {
-  const on = reached(observed, node)
-  // If a move is rolled back, the member may still use its previous ports.
-  const isAt = [from, on && endpointsOn(cluster, on)].filter((place) => place !== undefined)
-  const own = isAt.flatMap(({ peer, client }) => [peer.port, client.port])
-  const ports = takenPorts(to, on?.listening ?? []).filter(({ port }) => !own.includes(port))
+/** Refuses a port on which another program listens. The restart would fail after etcd has recorded the new peer URL. */
+function checkPortsFree(cluster: Cluster, { node, from, to }: Move, observed: ObservedState): Problem[] {
+  const hostState = reached(observed, node)
+  // The member's own ports are no conflict. When a move is rolled back, those that the host is configured with can
+  // differ from `from`.
+  const currentEndpoints = [from, hostState && endpointsOn(cluster, hostState)].filter((each) => each !== undefined)
+  const currentPorts = currentEndpoints.flatMap(({ peer, client }) => [peer.port, client.port])
+  const ports = takenPorts(to, hostState?.listening ?? []).filter(({ port }) => !currentPorts.includes(port))
   return ports.flatMap(({ what, port }) =>
     refusalOn(node, {
       message: `another program listens on port ${port}, the member's new ${what} port`,

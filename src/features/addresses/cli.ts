@@ -4,15 +4,15 @@ import type { ExitCode } from '#base/errors.ts'
 import { abort, allowDowntime, noSnapshot, useBackup, withHostOptions } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 
-/** The types of commander take the dots for a list of arguments, but the value is one text. */
+/** The cast is needed because commander's types read the dots as a list of arguments, but the value is one string. */
 const mapFlag = '--map <old=new,...>' as '--map <text>'
 
 export function addChangeIp(root: Command, end: (code: ExitCode) => void): void {
   const changeIp = declareCommand(root, 'change-ip', {
     kind: 'changes',
-    // Another machine may already have an old address.
+    // A wrong host key does not end the command, because another machine may already have an old address.
     stopsAtWrongKey: false,
-    listed: { group: 'Operate', place: 50, summary: 'change the addresses, ports or DNS names of members' },
+    listed: { group: 'Operate', position: 50, summary: 'change the addresses, ports or DNS names of members' },
   })
   withHostOptions(changeIp, [
     'change-ip node2 10.0.0.9',

@@ -4,7 +4,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { endpoints, sameEndpoints, type Move } from '#inventory/move.ts'
+import { onlyEndpoints, sameEndpoints, type Move } from '#inventory/move.ts'
 import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hasQuorum } from '#observe/members.ts'
@@ -14,23 +14,28 @@ import { reached, type ObservedState } from '#observe/state.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { movesRecorded, reachedAt } from '#session/operation/recorded-places.ts'
-import { runOperation, type BeforeRun, type Plan } from '#session/operation/run.ts'
+import { movesRecorded, sshTargetsOfMoves } from '#session/operation/recorded-places.ts'
+import { runOperation, type BeforeRun, type OperationPlan } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
-import { movesOf, wishesOf } from './arguments.ts'
+import { movesOf, requestedMovesOf } from './arguments.ts'
 import { changeBackLine, turnedRound } from './change-line.ts'
 import { unconfirmedMoves } from './claimed-moves.ts'
-import { isTakenBack, takeMovesBack } from './edit-inventory.ts'
+import { hasOldAddressesAgain, takeMovesBack } from './edit-inventory.ts'
 import { operationName } from './operation-name.ts'
-import { newPlan, resumedPlan, type ChangeIpOptions } from './plan.ts'
-import { refuseEarlyFor } from './preflight.ts'
+import { newAddressPlan, resumedAddressPlan, type ChangeIpOptions } from './plan.ts'
+import { runEarlyChecks } from './preflight.ts'
 import { recoveryProbe } from './probe.ts'
 import { restoresQuorum } from './recorded.ts'
-import { resumeMoves, wishesWhileMoving } from './resume.ts'
+import { resumeMoves, requestedMovesOnResume } from './resume.ts'
 
-/** Changes addresses, ports or DNS names of members. Reads their current ones from the hosts and from etcd. */
+/**
+ * Runs `change-ip`, which changes addresses, ports or DNS names of members. Reads their current ones from the hosts and
+ * from etcd. The moves (the old and new endpoints of each member) are saved in an operation record, on the controller
+ * and on the hosts, so that an interrupted run can resume.
+ */
 export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
+  // Also connect to the new addresses, as a host may have lost its old one.
   const reachAlso = async ({ cluster, state }: LocalCluster) => {
     const recorded = await state.record.read()
     const moves =
@@ -38,45 +43,66 @@ export function changeIp(options: ChangeIpOptions): Promise<ExitCode> {
         ? movesRecorded(recorded)
         : movesOf(
             cluster,
-            wishesOf(options, cluster, (node) => [node]),
-            endpoints,
+            requestedMovesOf(options, cluster, (node) => [node]),
+            onlyEndpoints,
           )
-    return reachedAt(cluster, moves)
+    return sshTargetsOfMoves(cluster, moves)
   }
   const work = (session: Session): Promise<ExitCode> =>
     runOperation(session, options, {
       name: operationName,
-      confirmClaim: async (claim) => {
-        const moves = movesRecorded(claim)
-        const typed = { wishes: wishesWhileMoving(options, session.cluster, moves), cancels: options.abort === true }
+      // If only the hosts have the record, it may be forged, so the command line or the inventory must confirm its
+      // moves.
+      confirmClaim: async (unverifiedRecord) => {
+        const moves = movesRecorded(unverifiedRecord)
+        const commandLine = {
+          wishes: requestedMovesOnResume(options, session.cluster, moves),
+          cancels: options.abort === true,
+        }
         const finish = suggest`change-ip`
-        // A false claim of this pause only lets `--continue` do what it says.
-        const told = claim.claimedPause === undefined ? [] : [claim.claimedPause]
-        return (await unconfirmedMoves(session, moves, typed)) ?? { finish, told }
+        // With `--keep-old`, the run pauses until `--continue`. The hosts' claim that it has reached this pause needs
+        // no proof: even if it is false, `--continue` only closes the old endpoints, which the user has asked for.
+        const printedPauses = unverifiedRecord.claimedPause === undefined ? [] : [unverifiedRecord.claimedPause]
+        // Return the moves that are not confirmed. If there are none, return the fields of the record that this run has
+        // rebuilt: the command that resumes it, and the pauses whose instructions were printed.
+        return (await unconfirmedMoves(session, moves, commandLine)) ?? { finish, told: printedPauses }
       },
+      // For `--abort`. The probe reads whether hosts redirect the old addresses already.
       cancellation: {
         probes: [recoveryProbe],
         // No member has moved yet, so only the inventory needs the old addresses again.
         undo: (record) => takeMovesBack(session, movesRecorded(record)),
       },
       observe: () => observeHosts(session, [() => socketsProbe]),
-      decide: (found) => decide(session, options, found),
+      decide: (beforeRun) => decide(session, options, beforeRun),
     })
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
-async function decide(session: Session, options: ChangeIpOptions, found: BeforeRun): Promise<Plan | undefined> {
+/** Plans the resumed or the new change. Returns undefined if there is nothing to change. */
+async function decide(
+  session: Session,
+  options: ChangeIpOptions,
+  beforeRun: BeforeRun,
+): Promise<OperationPlan | undefined> {
   const { cluster, emit } = session
-  const { observed, own, suspended } = found
-  if (own !== undefined) return resumedPlan(session, options, found, await resumed(session, options, own))
+  const { observed, resumedRecord, suspended } = beforeRun
+  if (resumedRecord !== undefined)
+    return resumedAddressPlan(session, options, beforeRun, await recordToContinue(session, options, resumedRecord))
   const moves = askedMoves(options, cluster, observed)
   if (moves.length > 0) {
     const finish = suggest`change-ip`
-    return newPlan(session, options, found, beginOperation({ name: operationName, args: { moves }, finish }, suspended))
+    return newAddressPlan(
+      session,
+      options,
+      beforeRun,
+      beginOperation({ name: operationName, args: { moves }, finish }, suspended),
+    )
   }
-  const members = withoutNewNodes(session, observed)
-  await refuseEarlyFor(members, moves, found, hostsOf(members.cluster, observed))
-  refuse(session, checkQuorum(members.cluster, observed))
+  // Nothing moves. Still run the checks, so that a broken cluster is not reported as fine.
+  const memberSession = withoutNewNodes(session, observed)
+  await runEarlyChecks(memberSession, moves, beforeRun, hostsOf(memberSession.cluster, observed))
+  refuse(session, checkQuorum(memberSession.cluster, observed))
   emit({
     type: 'note',
     message: 'nothing to change: every member already has its address, and no change-ip is unfinished',
@@ -88,16 +114,16 @@ async function decide(session: Session, options: ChangeIpOptions, found: BeforeR
  * Resumes or reverses the recorded change. Refuses if there are no arguments and the inventory has the old addresses,
  * because the user may then mean either.
  */
-async function resumed(
+async function recordToContinue(
   session: Session,
   options: ChangeIpOptions,
   recorded: OperationRecord,
 ): Promise<OperationRecord> {
   const { cluster } = session
   const moves = movesRecorded(recorded)
-  const wishes = wishesWhileMoving(options, cluster, moves)
-  const isAsked = wishes.length > 0 || options.node !== undefined || options.map !== undefined
-  if (isAsked || !(await isTakenBack(session, moves))) return resumeMoves(recorded, wishes)
+  const requested = requestedMovesOnResume(options, cluster, moves)
+  const hasArguments = requested.length > 0 || options.node !== undefined || options.map !== undefined
+  if (hasArguments || !(await hasOldAddressesAgain(session, moves))) return resumeMoves(recorded, requested)
   throw refusedError({
     message: `change-ip is unfinished, but ${cluster.file} has the old addresses again`,
     tried: 'compare the operation record with the inventory',
@@ -113,21 +139,25 @@ async function resumed(
 /** Computes the moves from the arguments; without any, from the differences between the inventory and the hosts. */
 function askedMoves(options: ChangeIpOptions, cluster: Cluster, observed: ObservedState): Move[] {
   const currentEndpoints = (node: Cluster['nodes'][number]) => {
-    const on = reached(observed, node.name)
-    return (on && endpointsOn(cluster, on)) ?? endpoints(node)
+    const hostState = reached(observed, node.name)
+    return (hostState && endpointsOn(cluster, hostState)) ?? onlyEndpoints(node)
   }
-  const wishes = wishesOf(options, cluster, (node) => [node, currentEndpoints(node)])
-  if (wishes.length > 0 || options.map !== undefined) {
-    const moves = movesOf(cluster, wishes, currentEndpoints)
-    // Settings on the hosts that were edited by hand already have the new address, but etcd still has the old one.
-    return moves.length > 0 || hasQuorum(cluster, observed) ? moves : movesOf(cluster, wishes, endpoints)
+  const requested = requestedMovesOf(options, cluster, (node) => [node, currentEndpoints(node)])
+  if (requested.length > 0 || options.map !== undefined) {
+    const moves = movesOf(cluster, requested, currentEndpoints)
+    // No move and no quorum suggests that the hosts' settings were edited by hand: they have the new address, but etcd
+    // still has the old one. Then take the old addresses from the inventory (`onlyEndpoints`) instead of the hosts.
+    return moves.length > 0 || hasQuorum(cluster, observed) ? moves : movesOf(cluster, requested, onlyEndpoints)
   }
   return cluster.nodes
-    .map((node) => ({ node: node.name, from: currentEndpoints(node), to: endpoints(node) }))
+    .map((node) => ({ node: node.name, from: currentEndpoints(node), to: onlyEndpoints(node) }))
     .filter(({ from, to }) => !sameEndpoints(from, to))
 }
 
-/** If the inventory and the settings were both edited by hand, they agree, but etcd still has the old addresses. */
+/**
+ * Reports a missing quorum if there is nothing to change. If the inventory and the hosts' settings were both edited by
+ * hand, they agree, but etcd still has the old addresses.
+ */
 function checkQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
   if (hasQuorum(cluster, observed)) return []
   return [

@@ -9,9 +9,9 @@ import type { Session } from '#session/session.ts'
 import { turnedRound } from './change-line.ts'
 
 /**
- * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. With
- * `computed`, code computes the addresses, and the command has printed the edit to make. Returns the cluster of the
- * edited file, as Node.js would not load the file again.
+ * Replaces the old addresses of members in the inventory, also those that a partial edit by hand has left. Returns
+ * `computed` if code computes the addresses, after printing the edit that the user must make. Also returns the cluster
+ * of the edited file, as Node.js would not load the file again.
  */
 export async function editMoves(
   session: Editing,
@@ -23,15 +23,19 @@ export async function editMoves(
     leadsTo: (cluster) => hasNewAddresses(cluster, moves),
     ...(beforeWriting && { beforeWriting }),
   })
-  if (outcome.kind === 'edited') return { kind: 'edited', cluster: withFound(outcome.cluster, session.cluster) }
+  if (outcome.kind === 'edited')
+    return { kind: 'edited', cluster: withUnmanagedMembers(outcome.cluster, session.cluster) }
   return { kind: hasNewAddresses(session.cluster, moves) ? 'edited' : 'computed', cluster: session.cluster }
 }
 
-/** The edited file does not know which members another tool runs. */
-function withFound(edited: Cluster, before: Cluster): Cluster {
+/**
+ * A node's `found` describes a member that another tool has set up. It was read from the host and is not in the
+ * inventory file, so copy it to the cluster of the edited file.
+ */
+function withUnmanagedMembers(edited: Cluster, before: Cluster): Cluster {
   const nodes = edited.nodes.map((node) => {
-    const { found } = before.nodes.find(({ name }) => name === node.name) ?? {}
-    return found === undefined ? node : { ...node, found }
+    const { found: unmanagedMember } = before.nodes.find(({ name }) => name === node.name) ?? {}
+    return unmanagedMember === undefined ? node : { ...node, found: unmanagedMember }
   })
   return { ...edited, nodes }
 }
@@ -41,13 +45,17 @@ async function editsFor(cluster: Cluster, moves: readonly Move[]): Promise<Inven
   return moves.flatMap((move) => moveEdits(inventory, move))
 }
 
+/** Restores the old addresses in the inventory, when a change is cancelled. */
 export async function takeMovesBack(session: Editing, moves: readonly Move[]): Promise<void> {
   const made = moves.filter((move) => hasNewAddresses(session.cluster, [move]))
   if (made.length > 0) await editMoves(session, made.map(turnedRound))
 }
 
 /** Returns true if the user has restored the old addresses. Ignores computed ones, which `change-ip` cannot edit. */
-export async function isTakenBack({ cluster }: Pick<Session, 'cluster'>, moves: readonly Move[]): Promise<boolean> {
+export async function hasOldAddressesAgain(
+  { cluster }: Pick<Session, 'cluster'>,
+  moves: readonly Move[],
+): Promise<boolean> {
   if (!hasNewAddresses(cluster, moves.map(turnedRound))) return false
   const edits = await editsFor(cluster, moves)
   return edits.length > 0 && editInventory(await readText(cluster.file), edits).kind === 'edited'
@@ -55,8 +63,8 @@ export async function isTakenBack({ cluster }: Pick<Session, 'cluster'>, moves: 
 
 function hasNewAddresses(cluster: Cluster, moves: readonly Move[]): boolean {
   return moves.every(({ node, to }) => {
-    const found = cluster.nodes.find(({ name }) => name === node)
-    return found !== undefined && sameEndpoints(found, to)
+    const listed = cluster.nodes.find(({ name }) => name === node)
+    return listed !== undefined && sameEndpoints(listed, to)
   })
 }
 

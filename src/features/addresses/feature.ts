@@ -1,5 +1,5 @@
 import { words } from '#base/suggest.ts'
-import { claimRules } from '#observe/claim-rules.ts'
+import { hostRecordRules } from '#observe/claim-rules.ts'
 import type { Feature } from '#session/feature.ts'
 import { changeArguments } from './change-line.ts'
 import { addChangeIp } from './cli.ts'
@@ -9,7 +9,7 @@ export const addresses: Feature = {
   commands: [addChangeIp],
   operations: {
     [operationName]: {
-      claim: claimRules(
+      claim: hostRecordRules(
         (is) =>
           is.object({
             moves: is.moves,

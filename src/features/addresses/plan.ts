@@ -1,100 +1,123 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
-import { recordPause } from '#engine/intent.ts'
+import { recordPause } from '#engine/located-record.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
-import { placeIn, type Move } from '#inventory/move.ts'
-import { socketsIn } from '#inventory/network/listening.ts'
+import { endpointsText, type Move } from '#inventory/move.ts'
+import { listenSockets } from '#inventory/network/listening.ts'
 import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { confirmCut, watchClients } from '#session/clients/before.ts'
+import { confirmDisruption, watchClients } from '#session/clients/before.ts'
 import { needsText } from '#session/clients/text.ts'
 import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
-import type { BeforeRun, OperationOptions, Plan } from '#session/operation/run.ts'
+import type { BeforeRun, OperationOptions, OperationPlan } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import type { AddressArguments } from './arguments.ts'
 import { checkMoves } from './check-moves.ts'
-import { ableToKeep, closingOld, membersKeepingOld, reportBoth } from './clients.ts'
+import { membersAbleToKeepOld, oldEndpointsDisruption, membersKeepingOld, reportBothEndpoints } from './clients.ts'
 import { editMoves, refuseInvalidAddresses } from './edit-inventory.ts'
 import { checkKnownHosts } from './known-hosts-after-move.ts'
-import { refuseEarlyFor, refuseUnissuable } from './preflight.ts'
+import { runEarlyChecks, refuseUnissuable } from './preflight.ts'
 import { restoresQuorum } from './recorded.ts'
-import { checkRecovery, confirmRecovery } from './recovery-checks.ts'
-import { moving } from './stages.ts'
+import { checkAddressRecovery, confirmAddressRecovery } from './recovery-checks.ts'
+import { clusterWithMoves } from './stages.ts'
 
 export interface ChangeIpOptions extends OperationOptions, AddressArguments {
   keepOld?: true
 }
 
-/** One run of `change-ip`. */
+/** One run of `change-ip`. `observed` is the state of the hosts before it; `moves` has the old and new endpoints. */
 interface Run {
-  /** Has only the nodes that are members. */
+  /** The session, with only the nodes that are members. */
   members: Session
   options: ChangeIpOptions
   observed: ObservedState
   moves: readonly Move[]
 }
 
-/** Plans a new change of addresses. */
-export function newPlan(session: Session, options: ChangeIpOptions, found: BeforeRun, record: OperationRecord): Plan {
-  const { observed } = found
+/**
+ * Plans a new change of the members' addresses. With quorum, the members restart one at a time. Without it, the run is
+ * a recovery: all members stop, and start together at their new addresses. `record` lists the moves, and is stored so
+ * that an interrupted run can resume.
+ */
+export function newAddressPlan(
+  session: Session,
+  options: ChangeIpOptions,
+  beforeRun: BeforeRun,
+  record: OperationRecord,
+): OperationPlan {
+  const { observed } = beforeRun
   const run = runOf(session, options, observed, record)
   const { members, moves } = run
   // Without quorum, etcd accepts no new peer URLs.
-  const recovers = !hasQuorum(moving(members.cluster, moves), observed)
-  const kept = recovers ? record : withKept(run, record)
-  const plan = commonPlan(session, run, kept)
+  const isRecovery = !hasQuorum(clusterWithMoves(members.cluster, moves), observed)
+  const updatedRecord = isRecovery ? record : withMembersKeepingOld(run, record)
+  const plan = commonPlan(session, run, updatedRecord)
   return {
     ...plan,
-    check: () => checkNew(session, run, found, recovers),
+    check: () => checkNew(session, run, beforeRun, isRecovery),
+    // A secret that cannot be read stops the run, but must not prevent the repair of unhealthy members.
     needs: { ...plan.needs, secrets: areAllHealthy(members.cluster, observed) },
     ask: async () => {
-      if (recovers) return { copy: await confirmRecovery(session, moves) }
+      // The result goes into the record. `copy` is the name under which each member's data is backed up first.
+      if (isRecovery) return { copy: await confirmAddressRecovery(session, moves) }
       const names = moves.map(({ node }) => node)
-      await confirmQuorumImpact(moved(run), options, { names, why: 'its address changes' }, observed)
-      if (options.node === undefined && options.map === undefined) await confirmUnnamed(session, moves)
-      return checkClients(run, kept, ableToKeep(moves, observed).length > 0)
+      await confirmQuorumImpact(sessionAfterMoves(run), options, { names, why: 'its address changes' }, observed)
+      if (options.node === undefined && options.map === undefined) await confirmMovesFromInventory(session, moves)
+      return checkClients(run, updatedRecord, membersAbleToKeepOld(moves, observed).length > 0)
     },
-    snapshot: recovers ? undefined : { of: members },
+    snapshot: isRecovery ? undefined : { of: members },
   }
 }
 
-/** Plans the rest of a change. `record` differs from the unfinished one if the command reverses it. */
-export function resumedPlan(
+/**
+ * Plans the rest of an interrupted change. `record` is the same as `resumedRecord`, unless this command moves the
+ * members back.
+ */
+export function resumedAddressPlan(
   session: Session,
   options: ChangeIpOptions,
-  { observed, own, wasClaimed }: BeforeRun,
+  { observed, resumedRecord, wasClaimed }: BeforeRun,
   record: OperationRecord,
-): Plan {
+): OperationPlan {
   const run = runOf(session, options, observed, record)
-  const recovers = restoresQuorum(record)
-  const kept = recovers ? record : withKept(run, record)
+  const isRecovery = restoresQuorum(record)
+  const updatedRecord = isRecovery ? record : withMembersKeepingOld(run, record)
   return {
-    ...commonPlan(session, run, kept),
-    check: () => Promise.resolve(own === record ? [] : checkMoves(session.cluster, run.moves, observed)),
+    ...commonPlan(session, run, updatedRecord),
+    // The first run has checked these moves, unless this command reverses them.
+    check: () => Promise.resolve(resumedRecord === record ? [] : checkMoves(session.cluster, run.moves, observed)),
     ask: async () => {
-      if (!recovers) await confirmRemainingRestarts(run, kept)
-      if (!recovers) await checkClients({ ...run, options: { ...options, continue: true } }, kept, false)
-      else if (wasClaimed === true) await confirmRecovery(session, run.moves)
+      if (!isRecovery) await confirmRemainingRestarts(run, updatedRecord)
+      // Warn of clients at risk, but do not ask again: `continue` counts as the user's answer.
+      if (!isRecovery) await checkClients({ ...run, options: { ...options, continue: true } }, updatedRecord, false)
+      // If only the hosts had the record of a recovery (`wasClaimed`), this user has not confirmed it yet.
+      else if (wasClaimed === true) await confirmAddressRecovery(session, run.moves)
     },
-    snapshot: recovers ? undefined : { of: run.members },
+    snapshot: isRecovery ? undefined : { of: run.members },
   }
 }
 
-/** The cluster may have lost a member since the first run. If one is not healthy, this run may repair it before a restart. */
+/**
+ * Checks the quorum again for the remaining restarts, because the cluster may have lost a member since the first run.
+ * Skips that if a member is unhealthy, as this run may repair it before a restart.
+ */
 async function confirmRemainingRestarts(run: Run, record: OperationRecord): Promise<void> {
   const { moves, observed, options } = run
-  if (!areAllHealthy(moved(run).cluster, observed)) return
+  if (!areAllHealthy(sessionAfterMoves(run).cluster, observed)) return
   const listensAtOld = ({ node, from, to }: Move, port: 'peer' | 'client'): boolean => {
     const urls = reached(observed, node)?.process?.environment[`ETCD_LISTEN_${port.toUpperCase()}_URLS`] ?? ''
-    const old = placeText(from[port])
-    return old !== placeText(to[port]) && socketsIn(urls).some((socket) => placeText(socket) === old)
+    const oldSocket = socketAddressText(from[port])
+    return (
+      oldSocket !== socketAddressText(to[port]) &&
+      listenSockets(urls).some((socket) => socketAddressText(socket) === oldSocket)
+    )
   }
   const names = moves
     .filter(
@@ -102,7 +125,7 @@ async function confirmRemainingRestarts(run: Run, record: OperationRecord): Prom
         listensAtOld(move, 'peer') || (listensAtOld(move, 'client') && !membersKeepingOld(record).includes(move.node)),
     )
     .map(({ node }) => node)
-  await confirmQuorumImpact(moved(run), options, { names, why: 'its address changes' }, observed)
+  await confirmQuorumImpact(sessionAfterMoves(run), options, { names, why: 'its address changes' }, observed)
 }
 
 function runOf(session: Session, options: ChangeIpOptions, observed: ObservedState, record: OperationRecord): Run {
@@ -111,54 +134,60 @@ function runOf(session: Session, options: ChangeIpOptions, observed: ObservedSta
   return { members: withoutNewNodes(session, observed, names), options, observed, moves }
 }
 
-function moved({ members, moves }: Run): Session {
-  return { ...members, cluster: moving(members.cluster, moves) }
+function sessionAfterMoves({ members, moves }: Run): Session {
+  return { ...members, cluster: clusterWithMoves(members.cluster, moves) }
 }
 
-function commonPlan(session: Session, run: Run, record: OperationRecord): Plan {
+/** The parts of the plan that a new and a resumed change share: the edit of the inventory, and the final report. */
+function commonPlan(session: Session, run: Run, record: OperationRecord): OperationPlan {
   const { members, moves } = run
   return {
     record,
-    needs: { leadsTo: moving(members.cluster, moves, 'nothing names the old') },
-    editInventory: async (keep) => {
-      const purpose = `move ${moves.map(({ node, to }) => `${node} to ${placeIn(to)}`).join(', ')}`
-      const edited = await editMoves({ ...session, purpose }, moves, () => keep())
+    // The final state, in which certificates no longer contain the old addresses.
+    needs: { leadsTo: clusterWithMoves(members.cluster, moves, 'nothing names the old') },
+    editInventory: async (saveRecord) => {
+      const purpose = `move ${moves.map(({ node, to }) => `${node} to ${endpointsText(to)}`).join(', ')}`
+      const edited = await editMoves({ ...session, purpose }, moves, () => saveRecord())
       const message = `${session.cluster.file} does not have the new addresses yet`
       return {
         cluster: edited.cluster,
+        // If code in the inventory computes the addresses, the user must edit it, and the operation stays open.
         ...(edited.kind === 'computed' && { open: { message, next: 'edit it, then:' } }),
       }
     },
-    report: async (edited, { pausedAt }, { intent }) => {
-      const now = moved(runOf(edited, run.options, run.observed, record))
-      reportEndpoints(session.emit, now.cluster)
+    report: async (edited, { pausedAt }, { locatedRecord }) => {
+      const movedSession = sessionAfterMoves(runOf(edited, run.options, run.observed, record))
+      reportEndpoints(session.emit, movedSession.cluster)
       // Without quorum, the run could not see the clients beforehand.
-      if (restoresQuorum(intent.operation))
+      if (restoresQuorum(locatedRecord.operation))
         session.emit({
           type: 'note',
-          message: `give each client these endpoints; ${needsText(now.cluster, 'endpoints')}`,
+          message: `give each client these endpoints; ${needsText(movedSession.cluster, 'endpoints')}`,
         })
-      if (pausedAt === undefined) return noteCopies(session, moves)
-      await reportBoth(now, moves, membersKeepingOld(record))
-      await recordPause(intent, pausedAt.stage, contextOf(now))
+      if (pausedAt === undefined) return noteClonedMachines(session, moves)
+      await reportBothEndpoints(movedSession, moves, membersKeepingOld(record))
+      await recordPause(locatedRecord, pausedAt.stage, contextOf(movedSession))
     },
   }
 }
 
 /**
- * Records which members keep their old endpoints in this run. A lost address ends that, and so does `--continue` once a
- * run has printed the pause.
+ * With `--keep-old`, members serve their old client endpoints too, and the operation pauses so that the user can move
+ * the clients. This records which members do so: those whose hosts still have the old address. `--continue` ends that,
+ * but only once an earlier run has printed the instructions of the pause (`told`).
  */
-function withKept({ options, moves, observed }: Run, record: OperationRecord): OperationRecord {
-  const passes = options.continue === true && record.told.length > 0
+function withMembersKeepingOld({ options, moves, observed }: Run, record: OperationRecord): OperationRecord {
+  const endsPause = options.continue === true && record.told.length > 0
   const keepsOld =
-    !passes && (options.keepOld === true || membersKeepingOld(record).length > 0) ? ableToKeep(moves, observed) : []
+    !endsPause && (options.keepOld === true || membersKeepingOld(record).length > 0)
+      ? membersAbleToKeepOld(moves, observed)
+      : []
   const { keepsOld: _, ...args } = record.args
   if (keepsOld.length === 0) return { ...record, args }
   return { ...record, args: { ...args, keepsOld }, finish: suggest`change-ip --continue` }
 }
 
-async function checkNew(session: Session, run: Run, found: BeforeRun, recovers: boolean): Promise<Problem[]> {
+async function checkNew(session: Session, run: Run, beforeRun: BeforeRun, isRecovery: boolean): Promise<Problem[]> {
   const { members, moves, observed } = run
   const { cluster } = session
   const impossible = checkMoves(cluster, moves, observed)
@@ -166,25 +195,31 @@ async function checkNew(session: Session, run: Run, found: BeforeRun, recovers: 
   await refuseInvalidAddresses(cluster, moves)
   refuse(session, await checkKnownHosts(cluster, moves))
   await refuseUnissuable(members, moves, observed)
-  if (recovers) return checkRecovery(members, moves, found)
-  await refuseEarlyFor(members, moves, found)
+  if (isRecovery) return checkAddressRecovery(members, moves, beforeRun)
+  await runEarlyChecks(members, moves, beforeRun)
   return []
 }
 
+/**
+ * Warns of the clients that use an endpoint which this run closes, and asks whether to continue. With `offersPause`,
+ * the warning suggests `--keep-old`.
+ */
 async function checkClients(run: Run, record: OperationRecord, offersPause: boolean): Promise<void> {
-  const session = moved(run)
-  const kept = membersKeepingOld(record)
-  if (run.options.keepOld === true && kept.length === 0)
+  const session = sessionAfterMoves(run)
+  const keepingOld = membersKeepingOld(record)
+  if (run.options.keepOld === true && keepingOld.length === 0)
     session.emit({ type: 'warning', message: '--keep-old has no effect: no host has an old address of clients' })
-  const closing = run.moves.filter(({ node }) => !kept.includes(node))
-  const cut = closingOld(session.cluster, closing, offersPause && kept.length === 0)
-  if (cut !== undefined) await confirmCut(session, cut, run.options)
-  else if (kept.length > 0) await watchClients(session)
+  const closing = run.moves.filter(({ node }) => !keepingOld.includes(node))
+  const disruption = oldEndpointsDisruption(session.cluster, closing, offersPause && keepingOld.length === 0)
+  if (disruption !== undefined) await confirmDisruption(session, disruption, run.options)
+  else if (keepingOld.length > 0) await watchClients(session)
 }
 
-/** Asks before an edited inventory alone moves members: it may be an old copy. */
-async function confirmUnnamed({ cluster, ask }: Session, moves: readonly Move[]): Promise<void> {
-  const changes = moves.map(({ node, from, to }) => `${node} from ${placeIn(from)} to ${placeIn(to)}`).join(', ')
+/** Asks before members are moved only because the inventory has other addresses, since it may be an old copy. */
+async function confirmMovesFromInventory({ cluster, ask }: Session, moves: readonly Move[]): Promise<void> {
+  const changes = moves
+    .map(({ node, from, to }) => `${node} from ${endpointsText(from)} to ${endpointsText(to)}`)
+    .join(', ')
   if (await ask.confirm(`Move ${changes}, as in ${cluster.file}?`, '--yes')) return
   throw notConfirmed()
 }
@@ -193,14 +228,14 @@ async function confirmUnnamed({ cluster, ask }: Session, moves: readonly Move[])
  * Reminds the user to disable the member at the old address. The new host may be a clone of a machine that is only
  * switched off, which etcd-deploy cannot detect.
  */
-function noteCopies({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, moves: readonly Move[]): void {
-  const left = moves.flatMap(({ from: { peer }, to }) =>
+function noteClonedMachines({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, moves: readonly Move[]): void {
+  const oldAddresses = moves.flatMap(({ from: { peer }, to }) =>
     peer.address === to.peer.address || isLoopbackHost(peer.address) ? [] : [peer.address],
   )
-  if (left.length === 0) return
+  if (oldAddresses.length === 0) return
   const disable = `systemctl disable --now ${cluster.service.name}`
   emit({
     type: 'note',
-    message: `if you have copied the machine, the original (${left.join(', ')}) must not start the member again; there, as root: ${disable}`,
+    message: `if you have copied the machine, the original (${oldAddresses.join(', ')}) must not start the member again; there, as root: ${disable}`,
   })
 }

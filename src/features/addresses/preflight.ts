@@ -8,20 +8,26 @@ import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { operationName } from './operation-name.ts'
-import { moving, changingAddresses } from './stages.ts'
+import { clusterWithMoves, changingAddresses } from './stages.ts'
 
-/** Refuses invalid moves before the inventory is edited. Observes the hosts again, unless `observed` is given. */
-export async function refuseEarlyFor(
+/**
+ * Runs the general checks of hosts and members for `change-ip`, before the inventory is edited, and throws if one
+ * fails. Reads the hosts again, unless `observed` is given.
+ */
+export async function runEarlyChecks(
   session: Session,
   moves: readonly Move[],
   { unfinished }: BeforeRun,
   observed?: ObservedState,
 ): Promise<void> {
   const { cluster } = session
+  // The checks refuse a cluster with an unfinished operation, except for those that are named here.
   const operation = [operationName, ...recordNames(unfinished)]
+  // Without moves, nothing will change, so run the same checks without taking the locks.
   if (moves.length === 0) return refuseMismatch(session, observed, { operation })
   await refuseEarly(session, observed, { ...changingAddresses(moves), operation })
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
+  // New certificates are needed, so find out now if the passphrase of the CA is wrong.
   await session.state.provePassphrase(await session.state.openPkiToSign())
 }
 
@@ -34,11 +40,16 @@ export async function refuseUnissuable(
   if (cluster.tls.mode === 'off' || !moves.some(needsCertificate)) return
   const store = await state.openPki()
   if (store === undefined) return
-  refuseForbiddingCa(moving(cluster, moves), observed, (kind) => store.ca(store.generation, kind))
+  refuseForbiddingCa(clusterWithMoves(cluster, moves), observed, (kind) => store.ca(store.generation, kind))
   refuseWrongClock(observed, cluster.tls.leafDays)
   for (const ca of store.cas()) refuseClockBefore(ca, observed, Date.now())
-  // Sign only the certificates with both the old and the new address. They are also valid in the last stage.
-  await new ClusterPki({ cluster: moving(cluster, moves), state, emit, isRecovery: true }).signAhead(store, observed)
+  // If an external CA signs the certificates, get them now, so that the run does not stop halfway. Those with both the
+  // old and the new address suffice, as they are also valid in the last stage. `isRecovery` leaves out the certificates
+  // of clients.
+  await new ClusterPki({ cluster: clusterWithMoves(cluster, moves), state, emit, isRecovery: true }).signAhead(
+    store,
+    observed,
+  )
 }
 
 /** Certificates contain addresses, but no ports. */

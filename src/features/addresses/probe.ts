@@ -16,14 +16,15 @@ export interface ObservedRecovery {
   tools: string[]
   /** The SELinux booleans that the socket proxy needs and that are off. Absent if SELinux does not hinder the proxy. */
   missingBooleans?: string[]
-  /** The tools that have redirects of ours. */
+  /** The tools in which etcd-deploy has added a chain of redirects. */
   chains: string[]
-  /** `TOOL OLD PORT NEW NEWPORT`. */
+  /** The present redirects, each as `TOOL OLD PORT NEW NEWPORT`. */
   rules: string[]
   /** The size of the member's data. */
   dataKiB: number
 }
 
+/** Returns the read-only script that collects `ObservedRecovery` on a host, with the parser of its output. */
 export function recoveryProbe(cluster: HostCluster): ParsedProbe {
   const { data, wal = '' } = cluster.paths
   const { chain, table, label } = translationNames(cluster)
@@ -34,16 +35,21 @@ export function recoveryProbe(cluster: HostCluster): ParsedProbe {
   }
 }
 
+/** Parses the output of probe.sh. The first word of each line says what it reports, as in `tool nft` or `size 1024`. */
 export function readRecovery(output: ProbeOutput): ObservedRecovery {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
-  const of = (name: string): string[] => words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
-  const missingBooleans = proxyBooleans.filter((name) => of('off').includes(name))
+  const valuesOf = (name: string): string[] =>
+    words.filter(([word]) => word === name).map((line) => line.slice(1).join(' '))
+  const missingBooleans = proxyBooleans.filter((name) => valuesOf('off').includes(name))
   return {
-    tools: of('tool'),
+    tools: valuesOf('tool'),
     ...(missingBooleans.length > 0 && { missingBooleans }),
-    chains: of('chain'),
-    rules: of('rule').map((line) => line.replaceAll(/\/(32|128)(?= )/g, '').replace(/\[?([^ \]]*)\]?:(\d+)$/, '$1 $2')),
-    dataKiB: of('size').reduce((sum, size) => sum + Number(size), 0),
+    chains: valuesOf('chain'),
+    // Give the rules of all tools one form: `10.0.0.1/32 2380 10.1.0.1:2380` becomes `10.0.0.1 2380 10.1.0.1 2380`.
+    rules: valuesOf('rule').map((line) =>
+      line.replaceAll(/\/(32|128)(?= )/g, '').replace(/\[?([^ \]]*)\]?:(\d+)$/, '$1 $2'),
+    ),
+    dataKiB: valuesOf('size').reduce((sum, size) => sum + Number(size), 0),
   }
 }
 

@@ -11,17 +11,22 @@ import { notConfirmed } from '#session/confirm.ts'
 import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { hasRoom } from './back-up-data.ts'
-import { refuseEarlyFor } from './preflight.ts'
+import { runEarlyChecks } from './preflight.ts'
 import { recoveryProbe } from './probe.ts'
 import { redirectProblems } from './redirect-addresses.ts'
 import { crossesFamilies, translationsFor } from './redirect-rules.ts'
-import { moving } from './stages.ts'
+import { clusterWithMoves } from './stages.ts'
 
-/** Finds every reason why new addresses cannot restore the quorum, or are not needed for it. */
+/**
+ * If members have lost their addresses, and the cluster its quorum, `change-ip` recovers it: all members start together
+ * at new addresses, and the hosts redirect the old addresses to these until etcd's member list is updated. This finds
+ * every reason why that cannot work, or is not needed. `cluster` has the new addresses, and each node that moves has
+ * its old ones in `formerly`.
+ */
 export function recoveryProblems(cluster: Cluster, moves: readonly Move[], observed: ObservedState): Problem[] {
-  const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined)
-  if (absent.length > 0) return absent.flatMap((node) => unreached(node, observed))
-  if (moves.every(({ node, from }) => has(observed, node, from.peer.listen)))
+  const unreachableNodes = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined)
+  if (unreachableNodes.length > 0) return unreachableNodes.flatMap((node) => unreachableHostProblems(node, observed))
+  if (moves.every(({ node, from }) => hasAddress(observed, node, from.peer.listen)))
     return refusal({
       message:
         'the cluster has no quorum, but not because of addresses: the host of every member to move still has the old one',
@@ -32,7 +37,7 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], obser
       ],
     })
   const unmapped = cluster.nodes.filter(
-    ({ name, peer, formerly }) => formerly === undefined && !has(observed, name, peer.listen),
+    ({ name, peer, formerly }) => formerly === undefined && !hasAddress(observed, name, peer.listen),
   )
   return [
     ...unmapped.flatMap(({ name, peer }) =>
@@ -42,21 +47,22 @@ export function recoveryProblems(cluster: Cluster, moves: readonly Move[], obser
         next: `add ${peer.address}=ITS_NEW_ADDRESS to --map`,
       }),
     ),
-    ...crossing(cluster),
+    ...checkAddressFamilies(cluster),
     ...redirectProblems(cluster, observed),
   ]
 }
 
-function unreached(node: Node, observed: ObservedState): Problem[] {
+function unreachableHostProblems(node: Node, observed: ObservedState): Problem[] {
+  // Get the usual explanation of the failed connection. `forming` means that all hosts are needed, as in a bootstrap.
   const [problem] = unreachableProblems(node, observed, { forming: true })
   const { message = '', tried = 'connect to all hosts', answered } = problem?.error ?? {}
-  const isNamed = node.formerly !== undefined
+  const hasNewAddress = node.formerly !== undefined
   return refusalOn(node.name, {
     message: 'this host cannot be reached, but without quorum all members must get their new addresses together',
     tried,
     answered: [message, ...(answered === undefined ? [] : [answered])].join('\n'),
     next: [
-      isNamed
+      hasNewAddress
         ? `check that ${node.peer.address} is its new address`
         : `if its address is gone too: add ${node.peer.address}=ITS_NEW_ADDRESS to --map`,
       'make it reachable, if necessary at another ssh.host in the inventory, then run the same command again',
@@ -65,11 +71,11 @@ function unreached(node: Node, observed: ObservedState): Problem[] {
   })
 }
 
-function crossing(cluster: Cluster): Problem[] {
-  const found = cluster.nodes.flatMap(({ name }) => translationsFor(cluster, name)).find(crossesFamilies)
-  if (found === undefined) return []
+function checkAddressFamilies(cluster: Cluster): Problem[] {
+  const mixedRedirect = cluster.nodes.flatMap(({ name }) => translationsFor(cluster, name)).find(crossesFamilies)
+  if (mixedRedirect === undefined) return []
   return refusal({
-    message: `${found.from.address} cannot be redirected to ${found.to.address}: one is IPv4, the other IPv6`,
+    message: `${mixedRedirect.from.address} cannot be redirected to ${mixedRedirect.to.address}: one is IPv4, the other IPv6`,
     tried: 'compare the old addresses with the new ones',
     next: [
       'give every host a temporary address of the old kind, and change the members to these first',
@@ -78,22 +84,29 @@ function crossing(cluster: Cluster): Problem[] {
   })
 }
 
-function has(observed: ObservedState, host: string, listen: string): boolean {
-  const on = reached(observed, host)
-  return on === undefined || absentAddresses([listen], on).length === 0
+function hasAddress(observed: ObservedState, host: string, listen: string): boolean {
+  const hostState = reached(observed, host)
+  return hostState === undefined || absentAddresses([listen], hostState).length === 0
 }
 
-/** Finds every reason why members that lost their quorum with their old addresses cannot be recovered. */
-export async function checkRecovery(session: Session, moves: readonly Move[], found: BeforeRun): Promise<Problem[]> {
-  const cluster = moving(session.cluster, moves)
+/**
+ * Reads the hosts, and returns `recoveryProblems`. If there are none, runs the general checks, and warns of hosts that
+ * have no room for a copy of their data.
+ */
+export async function checkAddressRecovery(
+  session: Session,
+  moves: readonly Move[],
+  beforeRun: BeforeRun,
+): Promise<Problem[]> {
+  const cluster = clusterWithMoves(session.cluster, moves)
   const observed = await observeHosts({ ...session, cluster }, [recoveryProbe])
   const refused = recoveryProblems(cluster, moves, observed)
   if (refused.length > 0) return refused
-  await refuseEarlyFor(session, moves, found, observed)
+  await runEarlyChecks(session, moves, beforeRun, observed)
   return reachedHosts(observed)
-    .filter(([host, on]) => !hasRoom(clusterOn(cluster, host), on))
-    .map(([host, on]) => {
-      const neededMiB = Math.ceil((on.recovery?.dataKiB ?? 0) / 1024)
+    .filter(([host, hostState]) => !hasRoom(clusterOn(cluster, host), hostState))
+    .map(([host, hostState]) => {
+      const neededMiB = Math.ceil((hostState.recovery?.dataKiB ?? 0) / 1024)
       return warningOn(host, {
         message: `no disk space for a copy of its data (${neededMiB} MiB): the member moves without one`,
       })
@@ -101,7 +114,7 @@ export async function checkRecovery(session: Session, moves: readonly Move[], fo
 }
 
 /** Asks before all members are stopped. Returns the name for the copies of their data. */
-export async function confirmRecovery({ ask }: Session, moves: readonly Move[]): Promise<string> {
+export async function confirmAddressRecovery({ ask }: Session, moves: readonly Move[]): Promise<string> {
   const names = moves.map(({ node, from }) => `${node} (${from.peer.address})`).join(', ')
   const question = [
     `The cluster has no quorum, because members lost their old addresses: ${names}.`,

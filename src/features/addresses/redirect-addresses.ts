@@ -7,25 +7,30 @@ import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { changeEach } from '#steps/host-change.ts'
-import { translationNames, translationsFor, type Translation } from './redirect-rules.ts'
+import { translationNames, translationsFor, type AddressTranslation } from './redirect-rules.ts'
 
 /**
- * Without quorum, etcd accepts no new peer URLs, so the members still connect to each other's old addresses. Each host
- * redirects these connections until etcd has the new URLs. A reboot removes the redirects.
+ * If most members have moved to new addresses, they keep dialling each other's old ones, and have no quorum. But etcd
+ * needs a quorum to accept new peer URLs. So each host redirects the old addresses to the new ones until etcd has the
+ * new URLs. A reboot removes the redirects.
+ *
+ * `hostState.recovery` has the host's tools for this, its present redirects (`rules`), and the tools that hold any
+ * (`chains`).
  */
 export const redirectOldAddresses: EtcdStep = {
   name: 'redirects of old addresses',
   next: ({ cluster }, observed) =>
-    changeEach(observed, (on, host) => {
+    changeEach(observed, (hostState, host) => {
       const desired = translationsFor(cluster, host)
-      const tools = toolsFor(desired, on)
+      const tools = toolsFor(desired, hostState)
       if (desired.length === 0 || tools === undefined) return undefined
       const rules = desired.map(({ from, to }) => {
         const tool = isIPv6(from.address) ? tools.ipv6 : tools.ipv4
         return [tool, from.address, from.port, to.address, to.port].join(' ')
       })
-      if (rules.every((rule) => on.recovery?.rules.includes(rule))) return undefined
+      if (rules.every((rule) => hostState.recovery?.rules.includes(rule))) return undefined
       const redirects = desired.map(({ from, to }) => `${from.address} to ${to.address}`).join(', ')
+      // Each rule begins with its tool.
       const chains = [...new Set(rules.map((rule) => rule.split(' ', 1).join()))]
       return {
         what: `redirect ${redirects}`,
@@ -37,12 +42,12 @@ export const redirectOldAddresses: EtcdStep = {
     }),
 }
 
-/** Follows the update of the peer URLs in etcd. */
+/** Removes the redirects. It must run after etcd has got the new peer URLs. */
 export const removeRedirects: EtcdStep = {
   name: 'removal of redirects',
   next: ({ cluster }, observed) =>
-    changeEach(observed, (on) => {
-      if (on.recovery === undefined || on.recovery.chains.length === 0) return undefined
+    changeEach(observed, (hostState) => {
+      if (hostState.recovery === undefined || hostState.recovery.chains.length === 0) return undefined
       return {
         what: 'remove the redirects of old addresses',
         why: 'etcd has the new ones',
@@ -55,10 +60,10 @@ export const removeRedirects: EtcdStep = {
 
 /** Refuses hosts that lack a working tool for the redirects that they need. */
 export function redirectProblems(cluster: Cluster, observed: ObservedState): Problem[] {
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    const desired = isHealthy(on) ? [] : translationsFor(cluster, host)
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    const desired = isHealthy(hostState) ? [] : translationsFor(cluster, host)
     if (desired.length === 0) return []
-    const tools = toolsFor(desired, on)
+    const tools = toolsFor(desired, hostState)
     if (tools === undefined)
       return refusalOn(host, {
         message:
@@ -69,7 +74,8 @@ export function redirectProblems(cluster: Cluster, observed: ObservedState): Pro
           'or give every host its old address too for a while (ip addr add), then run the same command again',
         ],
       })
-    const booleans = on.recovery?.missingBooleans
+    // The tool `alias` is systemd's socket proxy, which only works if certain SELinux booleans are on.
+    const booleans = hostState.recovery?.missingBooleans
     if (tools.ipv4 !== 'alias' || booleans === undefined) return []
     return refusalOn(host, {
       message:
@@ -84,6 +90,7 @@ export function redirectProblems(cluster: Cluster, observed: ObservedState): Pro
   })
 }
 
+/** The names under which the redirects are kept: an iptables chain, an nft table, and the label of added addresses. */
 function namesOf(cluster: Cluster): string[] {
   const { chain, table, label } = translationNames(cluster)
   return [chain, table, label]
@@ -94,7 +101,10 @@ interface Tools {
   ipv6: string
 }
 
-function toolsFor(desired: readonly Translation[], { recovery }: ReachedHost): Tools | undefined {
+/**
+ * Chooses the tools for the redirects: iptables if the host has it, else nft, else systemd's socket proxy (`alias`).
+ */
+function toolsFor(desired: readonly AddressTranslation[], { recovery }: ReachedHost): Tools | undefined {
   const tools = recovery?.tools ?? []
   const needed = new Set(desired.map(({ from }) => (isIPv6(from.address) ? 'ip6tables' : 'iptables')))
   if ([...needed].every((tool) => tools.includes(tool))) return { ipv4: 'iptables', ipv6: 'ip6tables' }

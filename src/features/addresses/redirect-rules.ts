@@ -4,12 +4,15 @@ import { isIPv4, isIPv6 } from 'node:net'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 
 /** Redirects connections from this host to `from` so that they reach `to`. */
-export interface Translation {
+export interface AddressTranslation {
   from: { address: string; port: number }
   to: { address: string; port: number }
 }
 
-/** The names of this cluster's redirects on its hosts, which other clusters may use too. */
+/**
+ * The names under which a host keeps the redirects of this cluster. They follow from the service name, because other
+ * clusters may use the same host.
+ */
 export interface TranslationNames {
   /** The chain of iptables, at most 28 characters, and the prefix of systemd's units. */
   chain: string
@@ -30,10 +33,11 @@ export function translationNames({ service: { name } }: Pick<Cluster, 'service'>
 }
 
 /**
- * The redirects that a host needs: from the previous peer addresses of all other members that move. A DNS name needs
- * none, because it resolves to the new address.
+ * Returns the redirects that a host needs while `change-ip` recovers a cluster without quorum: from the old peer
+ * address (`formerly`) of each other member that moves to its new one. A DNS name needs none, because it resolves to
+ * the new address.
  */
-export function translationsFor(cluster: Cluster, host: NodeName): Translation[] {
+export function translationsFor(cluster: Cluster, host: NodeName): AddressTranslation[] {
   return cluster.nodes.flatMap(({ name, peer, formerly }) => {
     if (name === host || formerly === undefined) return []
     const from = formerly.peer
@@ -46,6 +50,6 @@ export function translationsFor(cluster: Cluster, host: NodeName): Translation[]
 }
 
 /** A redirect cannot lead from IPv4 to IPv6 or back. */
-export function crossesFamilies({ from, to }: Translation): boolean {
+export function crossesFamilies({ from, to }: AddressTranslation): boolean {
   return isIPv6(from.address) !== isIPv6(to.address)
 }

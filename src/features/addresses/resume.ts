@@ -1,27 +1,45 @@
 import { refusedError } from '#base/errors.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { endpoints, placeIn, sameEndpoints, wished, type Move, type Wish } from '#inventory/move.ts'
+import {
+  onlyEndpoints,
+  endpointsText,
+  sameEndpoints,
+  endpointsAfterMove,
+  type Move,
+  type RequestedMove,
+} from '#inventory/move.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
-import { wishesOf, type AddressArguments } from './arguments.ts'
+import { requestedMovesOf, type AddressArguments } from './arguments.ts'
 import { turnedRound } from './change-line.ts'
 import { restoresQuorum } from './recorded.ts'
 
-/** During an unfinished change, the arguments may name old or new addresses, also of members that do not move. */
-export function wishesWhileMoving(options: AddressArguments, cluster: Cluster, moves: readonly Move[]): Wish[] {
-  const wishes = wishesOf(options, cluster, (node) => [
+/**
+ * Parses the arguments of `change-ip` while the recorded `moves` are unfinished, into what the user asks for each node
+ * (a wish). The arguments may name old or new addresses. Drops the wishes for other members that already have the
+ * requested endpoints.
+ */
+export function requestedMovesOnResume(
+  options: AddressArguments,
+  cluster: Cluster,
+  moves: readonly Move[],
+): RequestedMove[] {
+  const wishes = requestedMovesOf(options, cluster, (node) => [
     node,
     ...moves.filter((move) => move.node === node.name).flatMap(({ from, to }) => [from, to]),
   ])
   return wishes.filter((wish) => {
     const node = cluster.nodes.find(({ name }) => name === wish.node)
     const isMoving = moves.some((move) => move.node === wish.node)
-    return isMoving || node === undefined || !sameEndpoints(node, wished(endpoints(node), wish))
+    return isMoving || node === undefined || !sameEndpoints(node, endpointsAfterMove(onlyEndpoints(node), wish))
   })
 }
 
-/** Resumes an unfinished change for the same wishes or none. Reverses it if all its members are to go back. */
-export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]): OperationRecord {
+/**
+ * Resumes an unfinished change if given the same addresses, or no arguments. Reverses it if the arguments move all its
+ * members back. Refuses anything else.
+ */
+export function resumeMoves(recorded: OperationRecord, wishes: readonly RequestedMove[]): OperationRecord {
   const moves = movesRecorded(recorded)
   const asked = wishes.map((wish) => {
     const move = moves.find(({ node }) => node === wish.node)
@@ -47,17 +65,27 @@ export function resumeMoves(recorded: OperationRecord, wishes: readonly Wish[]):
   })
 }
 
-/** Compares a wish with both ends of the recorded move, because the member may be at either. */
-function compare(wish: Wish, move: Move | undefined): { leads: 'forward' | 'back' | 'elsewhere'; goal: string } {
+/**
+ * Finds whether a wish continues or reverses the recorded move. The member may be at its old or its new address. `goal`
+ * describes the wish, for an error message.
+ */
+function compare(
+  wish: RequestedMove,
+  move: Move | undefined,
+): { leads: 'forward' | 'back' | 'elsewhere'; goal: string } {
   if (move === undefined) return { leads: 'elsewhere', goal: wish.node }
   const { from, to } = move
-  const ends = [wished(to, wish), wished(from, wish)]
-  if (ends.some((end) => sameEndpoints(end, to)) && !sameEndpoints(wished(to, wish), from))
+  // A wish may name only some of the endpoints, so apply it to both the new and the old ones.
+  const results = [endpointsAfterMove(to, wish), endpointsAfterMove(from, wish)]
+  if (results.some((result) => sameEndpoints(result, to)) && !sameEndpoints(endpointsAfterMove(to, wish), from))
     return { leads: 'forward', goal: describe(move) }
-  const isBack = ends.every((end) => sameEndpoints(end, from))
-  return { leads: isBack ? 'back' : 'elsewhere', goal: describe({ node: wish.node, from, to: wished(from, wish) }) }
+  const isBack = results.every((result) => sameEndpoints(result, from))
+  return {
+    leads: isBack ? 'back' : 'elsewhere',
+    goal: describe({ node: wish.node, from, to: endpointsAfterMove(from, wish) }),
+  }
 }
 
 function describe({ node, to }: Move): string {
-  return `${node} to ${placeIn(to)}`
+  return `${node} to ${endpointsText(to)}`
 }

@@ -8,23 +8,25 @@ import { peerUrl } from '#inventory/network/urls.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { isHealthy, memberOfNode, withPeerUrl, memberList } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
-import { restartStep, whereItDiffers } from '#steps/rolling-restart.ts'
-import { isKnownAtNew, listensAtNew } from './stages.ts'
+import { restartStep, restartIfOutdated } from '#steps/rolling-restart.ts'
+import { isListedAtNewPeerUrl, listensAtNewUrls } from './stages.ts'
 
 /**
- * Updates etcd's member list, through a healthy member, for members that no longer serve at their old address.
- * `restartAtNewPeerUrl` does it for those that still do.
+ * When a member moves to another address, etcd's member list must get its new peer URL. This step sets it through a
+ * healthy member, for members that no longer serve at their old address. `restartAtNewPeerUrl` handles the others.
  */
 export const updatePeerUrls: EtcdStep = {
   name: 'peer URLs of moved members',
+  // This step starts only after all earlier changes, such as new certificates, have succeeded on all hosts.
   barrier: true,
   next: (desired, observed) => {
     const { cluster } = desired
-    const [healthy] = reachedHosts(observed).filter(([, on]) => isHealthy(on))
-    const node = cluster.nodes.find(({ name }) => name === healthy?.[0])
-    if (node === undefined) return []
+    const [healthy] = reachedHosts(observed).filter(([, hostState]) => isHealthy(hostState))
+    const healthyNode = cluster.nodes.find(({ name }) => name === healthy?.[0])
+    if (healthyNode === undefined) return []
+    // The members that have left their old address, but whose new peer URL is not in etcd's list yet.
     const moved = cluster.nodes.filter(
-      (each) => hasLeftOldAddress(desired, observed, each) && !isKnownAtNew(desired, observed, each),
+      (each) => hasLeftOldAddress(desired, observed, each) && !isListedAtNewPeerUrl(desired, observed, each),
     )
     return moved.flatMap((each) => {
       const member = memberOfNode(cluster, each.name, observed)
@@ -32,10 +34,10 @@ export const updatePeerUrls: EtcdStep = {
       const url = peerUrl(cluster, each)
       return [
         {
-          host: node.name,
+          host: healthyNode.name,
           what: `set the peer URL of ${each.name} to ${url}`,
           why: `etcd has ${member.peerUrls.join(', ')}`,
-          script: { text: update, args: [member.id, url, ...memberAccess(cluster, node)] },
+          script: { text: updatePeerUrlScript, args: [member.id, url, ...memberAccess(cluster, healthyNode)] },
           timeoutMs: 60_000,
           predict: (before: ObservedState) => withPeerUrl(before, member.id, url),
         },
@@ -45,12 +47,13 @@ export const updatePeerUrls: EtcdStep = {
 }
 
 function hasLeftOldAddress(desired: DesiredState, observed: ObservedState, { name, formerly }: Node): boolean {
-  const on = reached(observed, name)
-  if (formerly === undefined || on === undefined) return false
-  return !isHealthy(on) || listensAtNew(desired, on.process?.environment, name)
+  const hostState = reached(observed, name)
+  // Only a node that moves has `formerly`, its old endpoints.
+  if (formerly === undefined || hostState === undefined) return false
+  return !isHealthy(hostState) || listensAtNewUrls(desired, hostState.process?.environment, name)
 }
 
-const update = shellFile(import.meta.url, '../../steps/scripts/update-peer-url-of.sh')
+const updatePeerUrlScript = shellFile(import.meta.url, '../../steps/scripts/update-peer-url-of.sh')
 
 /**
  * Changes the peer URLs of members, one at a time: the member itself updates etcd's member list, from which the others
@@ -58,22 +61,25 @@ const update = shellFile(import.meta.url, '../../steps/scripts/update-peer-url-o
  */
 export const restartAtNewPeerUrl = restartStep({
   name: 'peer URLs',
-  ...whereItDiffers,
-  isUrgent: isListedElsewhere,
-  alter: withUpdate,
+  // Restart each member whose process differs from its desired settings.
+  ...restartIfOutdated,
+  // Restart such a member before the other healthy ones, because they cannot reach it until then.
+  isUrgent: isListedButNotListening,
+  alter: withPeerUrlUpdate,
 })
 
 /** An interrupted run has updated etcd's list, but the member still listens at its previous URL. */
-function isListedElsewhere(
+function isListedButNotListening(
   { node, environment }: DesiredMember,
   desired: DesiredState,
   observed: ObservedState,
 ): boolean {
   const listens = reached(observed, node.name)?.process?.environment['ETCD_LISTEN_PEER_URLS']
-  return listens !== environment['ETCD_LISTEN_PEER_URLS'] && isKnownAtNew(desired, observed, node)
+  return listens !== environment['ETCD_LISTEN_PEER_URLS'] && isListedAtNewPeerUrl(desired, observed, node)
 }
 
-function withUpdate(
+/** Extends the restart of a member, so that it first sets its new peer URL in etcd's member list if that is needed. */
+function withPeerUrlUpdate(
   change: EtcdChange,
   member: DesiredMember,
   { cluster }: DesiredState,
@@ -82,10 +88,10 @@ function withUpdate(
   const host = member.node.name
   const url = envValues(textOf(member.env.content))['ETCD_INITIAL_ADVERTISE_PEER_URLS']
   if (url === undefined) return change
-  const known = memberOfNode(cluster, host, observed)
-  if (known?.peerUrls.length === 1 && known.peerUrls[0] === url) return change
+  const listEntry = memberOfNode(cluster, host, observed)
+  if (listEntry?.peerUrls.length === 1 && listEntry.peerUrls[0] === url) return change
   // If etcd's member list is unavailable, take the ID from the member's own status.
-  const id = memberList(observed) === undefined ? reached(observed, host)?.etcd?.status?.memberId : known?.id
+  const id = memberList(observed) === undefined ? reached(observed, host)?.etcd?.status?.memberId : listEntry?.id
   if (id === undefined)
     throw new DeployError({
       message: 'its member ID is unknown, so its peer URL cannot be changed',
@@ -95,12 +101,12 @@ function withUpdate(
   const { script } = change
   return {
     ...change,
-    script: { ...script, text: updateOwnPeerUrl + script.text, args: [id, url, ...(script.args ?? [])] },
+    script: { ...script, text: updateOwnPeerUrlScript + script.text, args: [id, url, ...(script.args ?? [])] },
     predict: (before) => withPeerUrl(change.predict(before), id, url),
   }
 }
 
-const updateOwnPeerUrl = shellFile(import.meta.url, './update-own-peer-url.sh')
+const updateOwnPeerUrlScript = shellFile(import.meta.url, './update-own-peer-url.sh')
 
 function textOf(content: { kind: string; bytes?: Uint8Array }): string {
   return content.bytes === undefined ? '' : Buffer.from(content.bytes).toString()

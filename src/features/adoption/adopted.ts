@@ -2,7 +2,7 @@ import { layoutOf } from '#deployed/layout.ts'
 import { unitName, type Starter } from '#etcd/found-member.ts'
 import { isPlainUrl } from '#etcd/reported-url.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { parseJson, values as is } from '#observe/parse/values.ts'
+import { parseJson, hostValueSchemas as is } from '#observe/parse/values.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
 /** The record of a conversion, which its host keeps for `adopt --revert`. */
@@ -18,11 +18,12 @@ export interface Adopted {
   since: string
 }
 
-export function readAdopted(cluster: Cluster, on: ReachedHost | undefined): Adopted | undefined {
-  return parseJson(adopted, on?.files.get(layoutOf(cluster).adopted)?.text ?? '')
+export function readAdopted(cluster: Cluster, hostState: ReachedHost | undefined): Adopted | undefined {
+  return parseJson(adopted, hostState?.files.get(layoutOf(cluster).adopted)?.text ?? '')
 }
 
-const [path, unit] = [is.matching(/^[^\p{C}]{0,4096}$/u), is.matching(unitName)]
+const path = is.matching(/^[^\p{C}]{0,4096}$/u)
+const unit = is.matching(unitName)
 const adopted = is.object({
   starter: is
     .object({ kind: is.literal('unit'), name: unit, file: path, isPackaged: is.flag, isEnabled: is.flag })

@@ -1,3 +1,3 @@
 /** What other features may import from this one. */
-export { duringAdoption, type ConfirmFound } from './during-adoption.ts'
+export { duringAdoption, type ConfirmUnmanaged } from './during-adoption.ts'
 export { confirmReplacement } from './replacement.ts'

@@ -19,7 +19,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
   const adopt = declareCommand(root, 'adopt', {
     kind: 'reads',
     variants: { '--convert': { kind: 'changes', warnsOfInventory: true }, '--revert': { kind: 'changes' } },
-    listed: { group: 'Start', place: 20, summary: 'take over the etcd of another tool or of a lost controller' },
+    listed: { group: 'Start', position: 20, summary: 'take over the etcd of another tool or of a lost controller' },
   })
   withHostOptions(adopt, [
     'adopt 10.0.0.1',

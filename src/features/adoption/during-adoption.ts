@@ -1,5 +1,5 @@
 import { refusedError } from '#base/errors.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import { searchEtcd } from '#found/search.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -8,43 +8,50 @@ import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
 import { importCertificates } from './conversion/import-certificates.ts'
 
-/** The members that are not converted yet. */
-export interface FoundMembers {
+/** The members that another tool has set up and still runs, because `adopt --convert` has not converted them yet. */
+export interface UnmanagedMembers {
   session: Session
-  etcds: ReadonlyMap<string, FoundEtcd>
+  etcds: ReadonlyMap<string, UnmanagedEtcd>
   observed: ObservedState
   store: PkiStore | undefined
 }
 
 /** Runs before anything is written, and throws to refuse the command. */
-export type ConfirmFound = (found: FoundMembers) => Promise<void>
+export type ConfirmUnmanaged = (members: UnmanagedMembers) => Promise<void>
 
 /**
- * Lets a command work with members that are not converted yet. Only for the removal and the replacement of a dead
- * member, because a conversion needs all members.
+ * Lets `member remove` and `member replace` work while another tool still runs some members. A dead member must be
+ * dealt with first, because `adopt --convert` needs all members. Returns the session in which the nodes of that tool
+ * have `found`, which tells how to reach them. If `pki/` does not exist yet, creates it from their certificates.
  */
-export async function duringAdoption(session: Session, confirm?: ConfirmFound): Promise<Session> {
+export async function duringAdoption(session: Session, confirm?: ConfirmUnmanaged): Promise<Session> {
   const { cluster } = session
   const store = await session.state.openPkiToSign()
-  const mayBeFound = store === undefined || cluster.tls.mode === 'off' || store.issued.some(({ adopted }) => adopted)
-  if (!mayBeFound) return session
-  const { cluster: withFound, observed } = await observeMembers(session)
-  const found = withFound.nodes.filter((node) => node.found !== undefined)
-  if (found.length === 0) return session
-  const now = { ...session, cluster: withFound }
-  if (store !== undefined && confirm === undefined) return now
+  // Avoid reading the hosts if possible. With TLS, a cluster that another tool has set up has either no `pki/` yet, or
+  // one with imported (`adopted`) certificates.
+  const mayHaveUnmanaged =
+    store === undefined || cluster.tls.mode === 'off' || store.issued.some(({ adopted }) => adopted)
+  if (!mayHaveUnmanaged) return session
+  const { cluster: annotatedCluster, observed } = await observeMembers(session)
+  const unmanagedNodes = annotatedCluster.nodes.filter((node) => node.found !== undefined)
+  if (unmanagedNodes.length === 0) return session
+  const annotatedSession = { ...session, cluster: annotatedCluster }
+  // The details of the processes are needed only for `confirm`, and to create `pki/`.
+  if (store !== undefined && confirm === undefined) return annotatedSession
   const searched = await Promise.all(
-    found.map(async ({ name, foundData }) => {
+    unmanagedNodes.map(async ({ name, foundData }) => {
       const { data } = clusterOn(cluster, name).paths
       const all = await searchEtcd(session, name)
+      // A host may run several etcds, so find the member's by its data directory. `foundData` is set if the data is
+      // still in another directory than our unit will use.
       return all.flatMap((etcd) => ([data, foundData].includes(etcd.dataDir) ? [[name, etcd] as const] : []))
     }),
   )
   const etcds = new Map(searched.flat())
-  await confirm?.({ session: now, etcds, observed, store })
-  if (store !== undefined) return now
-  const clusterId = reachedHosts(observed).flatMap(([, on]) => on.etcd?.clusterId ?? [])[0]
+  await confirm?.({ session: annotatedSession, etcds, observed, store })
+  if (store !== undefined) return annotatedSession
+  const clusterId = reachedHosts(observed).flatMap(([, hostState]) => hostState.etcd?.clusterId ?? [])[0]
   if (clusterId === undefined) throw refusedError({ message: 'no member tells the ID of the cluster' })
-  await importCertificates(now, etcds, { clusterId, given: undefined })
-  return now
+  await importCertificates(annotatedSession, etcds, { clusterId, given: undefined })
+  return annotatedSession
 }

@@ -1,5 +1,5 @@
 import { words } from '#base/suggest.ts'
-import { claimRules } from '#observe/claim-rules.ts'
+import { hostRecordRules } from '#observe/claim-rules.ts'
 import type { Feature } from '#session/feature.ts'
 import { addAdopt } from './cli.ts'
 
@@ -7,7 +7,7 @@ export const adoption: Feature = {
   commands: [addAdopt],
   operations: {
     adopt: {
-      claim: claimRules(
+      claim: hostRecordRules(
         (is) => is.object({}),
         () => words`adopt --convert`,
       ),

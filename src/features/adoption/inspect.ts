@@ -1,9 +1,10 @@
 import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
 import { suggest, suggestFor } from '#base/suggest.ts'
-import { answersOf, type InitOptions, type Raw } from '#editing/answers.ts'
+import { askForInventory, type InitOptions, type Raw } from '#editing/answers.ts'
 import { createInventory, newInventoryPath } from '#editing/create.ts'
 import { offeredState, stateAdvice } from '#editing/offer-state.ts'
 import type { RunEvent } from '#engine/events.ts'
+import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import { nameProblem } from '#inventory/names.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import { withDialog } from '#session/dialog.ts'
@@ -11,20 +12,20 @@ import { toExitCode } from '#session/print-error.ts'
 import { jsonText } from '#ui/json.ts'
 import { remarkLine } from '#ui/text.ts'
 import { compareSurvey } from './differences/differences.ts'
-import { authNotes, refuseWrongPassword, rootOf, withAuth } from './inventory/auth-of.ts'
-import { binariesOf, withBinaries } from './inventory/binaries-option.ts'
-import { inventoryOf, inventoryText } from './inventory/inventory-of.ts'
+import { authNotes, refuseWrongPassword, readRootOption, withAuth } from './inventory/auth-of.ts'
+import { readBinariesOption, withBinaries } from './inventory/binaries-option.ts'
+import { inventoryOf, adoptedInventoryText } from './inventory/inventory-of.ts'
 import { usableInventory } from './inventory/valid-inventory.ts'
 import { examineHosts } from './obstacles/examine-hosts.ts'
 import { expiredPeers } from './obstacles/expired-peers.ts'
 import { hostNotes } from './obstacles/host-obstacles.ts'
-import { needLines, needsOf } from './obstacles/needs.ts'
+import { needLines, unmetNeeds } from './obstacles/needs.ts'
 import { obstaclesTo } from './obstacles/obstacles.ts'
-import { gapsOf, ownInventory, ownJson, ownLines } from './own/inventory.ts'
-import { surveyOwn, type OwnSurvey } from './own/survey.ts'
+import { gapsOf, managedInventory, managedJson, managedLines } from './own/inventory.ts'
+import { surveyManaged, type ManagedSurvey } from './own/survey.ts'
 import { adoptJson, reportLines, type AdoptJson } from './report.ts'
-import { withReachedHosts, type Reached } from './survey/reach-hosts.ts'
-import { surveyCluster, type Survey, type Surveying } from './survey/survey.ts'
+import { withReachedHosts, type ContactedHost } from './survey/reach-hosts.ts'
+import { surveyCluster, type ClusterSurvey, type ClusterSurveyContext } from './survey/survey.ts'
 
 export interface InspectOptions extends Pick<
   InitOptions,
@@ -39,19 +40,25 @@ export interface InspectOptions extends Pick<
   rootPassword?: string
 }
 
-/** Reads a running cluster and writes its inventory. Changes nothing on the hosts. */
+/**
+ * Runs `adopt ADDRESS`: reads a running cluster and writes its inventory. The cluster is unmanaged if another tool has
+ * set it up, and managed if etcd-deploy has, but its inventory is lost. Changes nothing on the hosts.
+ */
 export function inspect(addresses: readonly string[], options: InspectOptions): Promise<ExitCode> {
   return toExitCode(options, () =>
     withDialog(options, async ({ ask, reveal, signal }) => {
       const file = await newInventoryPath(options.out)
+      // From here on, the commands that messages suggest name the new inventory.
       suggestFor(options.out)
+      // Keep the line's indentation.
       const print = (line: string): void => void process.stderr.write(`${/^ */.exec(line)?.[0]}${remarkLine(line)}\n`)
-      const ssh = await sshOf(addresses, options, file)
-      const binaries = await binariesOf(options.binaries, file)
-      const auth = await rootOf(options.rootPassword, file, reveal)
-      // `adopt` asks no questions here, so shared state is only suggested in the report.
+      const ssh = await sshFromOptions(addresses, options, file)
+      const binaries = await readBinariesOption(options.binaries, file)
+      const auth = await readRootOption(options.rootPassword, file, reveal)
+      // The inventory's `state` option keeps a copy of this machine's files for the cluster on the hosts. `adopt` does
+      // not ask about it: either `--state` sets it, or the report suggests it.
       const stateKey = await offeredState(options, undefined, print)
-      const about: Surveying = {
+      const context: ClusterSurveyContext = {
         command: 'adopt',
         options,
         emit: (event: RunEvent) => {
@@ -66,13 +73,19 @@ export function inspect(addresses: readonly string[], options: InspectOptions): 
         ssh,
         binaries,
         auth,
-        places: placesOf(options.nodes),
+        places: parseNodeAddresses(options.nodes),
         port: options.port,
       }
-      const { json, lines } = await withReachedHosts(addresses, about, async (hosts) => {
-        const own = await surveyOwn(hosts, addresses, about, options.cluster)
-        if (own !== undefined) return writeOwn(own, about, stateKey)
-        return writeFound(await surveyCluster(hosts, addresses, about), hosts, about, stateKey, options.cluster)
+      const { json, lines } = await withReachedHosts(addresses, context, async (hosts) => {
+        const managedSurvey = await surveyManaged(hosts, addresses, context, options.cluster)
+        if (managedSurvey !== undefined) return writeManagedInventory(managedSurvey, context, stateKey)
+        return writeUnmanagedInventory(
+          await surveyCluster(hosts, addresses, context),
+          hosts,
+          context,
+          stateKey,
+          options.cluster,
+        )
       })
       if (options.json === true) process.stdout.write(`${jsonText(json)}\n`)
       else
@@ -88,21 +101,25 @@ interface Written {
   lines: string[]
 }
 
-async function writeFound(
-  survey: Survey,
-  hosts: ReadonlyMap<string, Reached>,
-  { file, ssh, auth, binaries, emit, signal }: Surveying,
+/**
+ * Writes the inventory, and reports what `adopt --convert` would change when it takes the members over (`differences`),
+ * and what prevents that (`obstacles`).
+ */
+async function writeUnmanagedInventory(
+  survey: ClusterSurvey,
+  hosts: ReadonlyMap<string, ContactedHost>,
+  { file, ssh, auth, binaries, emit, signal }: ClusterSurveyContext,
   stateKey: Raw,
   name: string | undefined,
 ): Promise<Written> {
   refuseWrongPassword(survey)
-  const plain = inventoryOf(survey, { cluster: name ?? nameFor(survey), ssh })
-  const found = withBinaries(withAuth(plain, survey, auth), binaries)
-  const { raw, cluster } = usableInventory({ ...found, ...stateKey }, file)
+  const baseInventory = inventoryOf(survey, { cluster: name ?? suggestClusterName(survey), ssh })
+  const draft = withBinaries(withAuth(baseInventory, survey, auth), binaries)
+  const { raw, cluster } = usableInventory({ ...draft, ...stateKey }, file)
   const compared = [compareSurvey(cluster, survey), await examineHosts(cluster, survey, hosts, { emit, signal })]
-  const how = `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`
-  await createInventory(file, inventoryText(raw, how), cluster)
-  const needs = needsOf(survey, new Date())
+  const originComment = `Written by etcd-deploy adopt from the running cluster ${survey.clusterId}.`
+  await createInventory(file, adoptedInventoryText(raw, originComment), cluster)
+  const needs = unmetNeeds(survey, new Date())
   const differences = compared.flatMap((each) => each.differences)
   const etcds = new Map(survey.members.flatMap(({ entry, etcd }) => (etcd ? [[entry.name, etcd]] : [])))
   const obstacles = [
@@ -114,43 +131,50 @@ async function writeFound(
   return { json, lines: [...reportLines(survey, json), ...authNotes(survey, auth), ...needLines(needs), ...notes] }
 }
 
-async function writeOwn(survey: OwnSurvey, { file, ssh, auth, binaries }: Surveying, stateKey: Raw): Promise<Written> {
+async function writeManagedInventory(
+  survey: ManagedSurvey,
+  { file, ssh, auth, binaries }: ClusterSurveyContext,
+  stateKey: Raw,
+): Promise<Written> {
   const { raw, cluster } = usableInventory(
-    { ...withBinaries(ownInventory(survey, ssh, auth), binaries), ...stateKey },
+    { ...withBinaries(managedInventory(survey, ssh, auth), binaries), ...stateKey },
     file,
   )
   const gaps = gapsOf(survey, raw, auth)
   await createInventory(
     file,
-    inventoryText(raw, 'Written by etcd-deploy adopt from the files on the hosts.', true),
+    adoptedInventoryText(raw, 'Written by etcd-deploy adopt from the files on the hosts.', true),
     cluster,
   )
-  const json = ownJson(survey, file, gaps)
-  return { json, lines: ownLines(survey, json) }
+  const json = managedJson(survey, file, gaps)
+  return { json, lines: managedLines(survey, json) }
 }
 
-function nextLines({ out }: InspectOptions, obstacles: number): string[] {
+function nextLines({ out }: InspectOptions, obstacleCount: number): string[] {
   const convert = suggest`adopt --convert`
   return [
     `✔ ${out ?? 'inventory.ts'}: written; nothing was changed on the hosts`,
-    `next: ${suggest`status`}, then ${obstacles === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
+    `next: ${suggest`status`}, then ${obstacleCount === 0 ? convert : `remove the obstacles above, then ${convert}`}`,
   ]
 }
 
-/** The SSH settings from the flags that `init` has too. */
-async function sshOf(addresses: readonly string[], options: InspectOptions, file: string): Promise<unknown> {
+/**
+ * Builds the inventory's `ssh` from the flags that `init` has too. It lets the code of `init` build a whole inventory
+ * without questions, with placeholders for the other keys, and keeps only `ssh`.
+ */
+async function sshFromOptions(addresses: readonly string[], options: InspectOptions, file: string): Promise<unknown> {
   const [, login, host] = /^(.+)@(.+)$/m.exec(addresses.join('\n')) ?? []
   if (login !== undefined)
     throw usageError(`${login}@${host} is not an address`, `name the user separately: ${host} --ssh-user ${login}`)
-  for (const address of [...addresses, ...placesOf(options.nodes).values()]) refusePort(address)
-  const raw = await answersOf(
-    { ...options, cluster: 'found', etcd: '3.6.18', nodes: addresses.join(' '), tls: 'mutual' },
+  for (const address of [...addresses, ...parseNodeAddresses(options.nodes).values()]) refusePort(address)
+  const raw = await askForInventory(
+    { ...options, cluster: 'found', etcd: recommendedRelease, nodes: addresses.join(' '), tls: 'mutual' },
     {
       file,
       ask: undefined,
       problemsOf: (some) => {
-        const found = examineInventory(some, { file, connects: true })
-        return found.kind === 'wrong' ? found.problems : []
+        const examined = examineInventory(some, { file, connects: true })
+        return examined.kind === 'wrong' ? examined.problems : []
       },
       print: () => {},
     },
@@ -167,7 +191,7 @@ function refusePort(address: string): void {
   ])
 }
 
-function placesOf(text = ''): ReadonlyMap<string, string> {
+function parseNodeAddresses(text = ''): ReadonlyMap<string, string> {
   return new Map(
     text.split(/[\s,]+/).flatMap((word): [string, string][] => {
       if (word === '') return []
@@ -180,7 +204,7 @@ function placesOf(text = ''): ReadonlyMap<string, string> {
 }
 
 /** A short name that tells what uses the cluster. It appears in the names of the unit and its account. */
-function nameFor({ members }: Survey): string {
+function suggestClusterName({ members }: ClusterSurvey): string {
   const [first] = members.flatMap(({ etcd }) => etcd ?? [])
   const token = first?.settings['initial-cluster-token'] ?? ''
   const isKubernetes =

@@ -13,7 +13,7 @@ export const recordedAdoption = {
     progressOnHosts(
       cluster,
       observed,
-      (on) => readAdopted(cluster, on) !== undefined,
+      (hostState) => readAdopted(cluster, hostState) !== undefined,
       (names) => ({
         why: `${names} is converted already`,
         next: [

@@ -1,20 +1,21 @@
 import { refusedError } from '#base/errors.ts'
 import { suggest, words } from '#base/suggest.ts'
 import type { Node } from '#inventory/model.ts'
-import { endpoints, wished } from '#inventory/move.ts'
+import { onlyEndpoints, endpointsAfterMove } from '#inventory/move.ts'
 import { reached } from '#observe/state.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import { askForConsent, type ConsentOptions } from './differences/consent.ts'
+import { confirmDifferences, type ConsentOptions } from './differences/consent.ts'
 import { accessOption, compareMembers, futurePki, widerSockets } from './differences/differences.ts'
-import type { FoundMembers } from './during-adoption.ts'
+import type { UnmanagedMembers } from './during-adoption.ts'
 import { tlsObstacles } from './obstacles/tls-obstacles.ts'
 import { unknownIssuer } from './obstacles/unkept.ts'
 import { pairsOf } from './survey/found-members.ts'
 
 /**
- * A member that is replaced before the conversion gets its settings from the inventory. These must not admit other
- * clients than the running members do.
+ * Checks `member replace` for the member `name` while another tool still runs the members in `etcds`. etcd-deploy sets
+ * the replacement up from the inventory, so it could admit other clients than they do. This asks for consent to such
+ * differences, and refuses a TLS set-up that it cannot reproduce. `options.with` is the address of a new host.
  */
 export async function confirmReplacement(
   {
@@ -22,13 +23,14 @@ export async function confirmReplacement(
     etcds,
     observed,
     store,
-  }: Omit<FoundMembers, 'session'> & { session: Pick<Session, 'cluster' | 'emit' | 'ask'> },
+  }: Omit<UnmanagedMembers, 'session'> & { session: Pick<Session, 'cluster' | 'emit' | 'ask'> },
   name: string,
   options: ConsentOptions & CommonOptions & { with?: string },
 ): Promise<void> {
   const { cluster, emit } = session
   const pairs = pairsOf(cluster, etcds, observed)
   for (const { node, member } of pairs) {
+    // `false` says that it is not the only member of the cluster.
     const [obstacle] = [...tlsObstacles(member.etcd, false), ...unknownIssuer(member, cluster)]
     if (obstacle === undefined) continue
     throw refusedError({
@@ -45,20 +47,24 @@ export async function confirmReplacement(
       next: ['disable its unit or remove its manifest there'],
     })
   const running = [...etcds.values()]
-  const unknown =
+  // If the member is dead or moves to another host, it has no running process there to compare with. Then check only
+  // whether it will listen on more addresses than the others.
+  const notCompared =
     etcds.has(name) && options.with === undefined ? [] : cluster.nodes.filter((node) => node.name === name)
   const differences = [
     ...compareMembers(cluster, pairs, futurePki(cluster, running, { store })).differences,
-    ...unknown.flatMap((node) => widerSockets(movedTo(node, options.with), running)),
+    ...notCompared.flatMap((node) => widerSockets(movedTo(node, options.with), running)),
   ]
   if (!differences.some(({ access }) => access !== undefined)) return
   emit({ type: 'note', message: `${name} will run as the other members would after their conversion` })
   const moved = options.with !== undefined && words`--with ${options.with}`
   const command = suggest`member replace ${name} ${moved} ${accessOption}`
-  await askForConsent(session, differences, options, command)
+  await confirmDifferences(session, differences, options, command)
 }
 
 /** At an IP address the member listens only there, and at a DNS name on all addresses. */
 function movedTo(node: Node, address: string | undefined): Node {
-  return address === undefined ? node : { ...node, ...wished(endpoints(node), { node: node.name, address }) }
+  return address === undefined
+    ? node
+    : { ...node, ...endpointsAfterMove(onlyEndpoints(node), { node: node.name, address }) }
 }

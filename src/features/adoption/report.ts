@@ -2,24 +2,28 @@ import { suggest, suggestAsIs } from '#base/suggest.ts'
 import { starterText } from '#etcd/found-member.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { caKeyOf } from '#found/access.ts'
-import { certificateAt, fileOf, type FoundEtcd } from '#found/etcd.ts'
+import { certificateAt, fileOf, type UnmanagedEtcd } from '#found/etcd.ts'
 import { v2Sentence } from '#observe/data/v2-keys.ts'
 import { differenceLines } from './differences/difference-lines.ts'
-import type { Difference } from './differences/differences.ts'
+import type { AdoptionDifference } from './differences/differences.ts'
 import { namesFor } from './inventory/inventory-of.ts'
 import type { Obstacle } from './obstacles/obstacles.ts'
-import { clientPortOf, versionOf, type Survey } from './survey/survey.ts'
+import { clientPortOf, versionOf, type ClusterSurvey } from './survey/survey.ts'
 
-/** The output of `adopt --json`. */
+/**
+ * The output of `adopt --json`. `adopt` examines a cluster that is running already, and writes an inventory for it. A
+ * later conversion, `adopt --convert`, restarts its members as units of etcd-deploy.
+ */
 export interface AdoptJson {
   v: 1
   type: 'adopt'
   /** The path of the new inventory. */
   file: string
   clusterId: string
-  members: FoundJson[]
+  members: MemberJson[]
   /** The host and path of the key of the CA, if it was found. */
   caKey: { host: string; path: string } | null
+  /** Whether etcd's authentication is on. */
   auth: boolean
   /** True if the cluster has keys of the v2 API. */
   v2Keys: boolean
@@ -33,14 +37,15 @@ export interface AdoptJson {
   gaps?: string[]
 }
 
-interface FoundJson {
+interface MemberJson {
   /** etcd's name for it. */
   name: string
   id: string
   host: string
   version: string | null
-  /** What starts it. */
+  /** What starts it, such as a systemd unit. */
   runs: string | null
+  /** Its data directory. */
   data: string | null
   /** Limits of its unit and of Go. */
   tuning: string[]
@@ -48,14 +53,14 @@ interface FoundJson {
 }
 
 export function adoptJson(
-  survey: Survey,
+  survey: ClusterSurvey,
   obstacles: readonly Obstacle[],
   file: string,
-  differences: readonly Difference[] = [],
+  differences: readonly AdoptionDifference[] = [],
 ): AdoptJson {
-  const key = survey.members.flatMap(({ etcd, address }) => {
-    const found = etcd && caKeyOf(etcd)
-    return found === undefined ? [] : [{ host: address, path: found.key }]
+  const caKeyLocation = survey.members.flatMap(({ etcd, address }) => {
+    const caKeyFile = etcd && caKeyOf(etcd)
+    return caKeyFile === undefined ? [] : [{ host: address, path: caKeyFile.key }]
   })[0]
   return {
     v: 1,
@@ -72,7 +77,7 @@ export function adoptJson(
       tuning: [...(etcd?.tuning ?? [])],
       certificates: etcd === undefined ? [] : expiries(etcd),
     })),
-    caKey: key ?? null,
+    caKey: caKeyLocation ?? null,
     auth: survey.isAuthOn,
     v2Keys: survey.v2Keys.length > 0,
     differences: differences.map((each) => ({ ...each, access: each.access !== undefined })),
@@ -80,7 +85,7 @@ export function adoptJson(
   }
 }
 
-function expiries(etcd: FoundEtcd): FoundJson['certificates'] {
+function expiries(etcd: UnmanagedEtcd): MemberJson['certificates'] {
   const files = new Set(
     ['cert-file', 'peer-cert-file'].flatMap((flag) => certificateAt(etcd, fileOf(etcd, flag)) ?? []),
   )
@@ -88,11 +93,11 @@ function expiries(etcd: FoundEtcd): FoundJson['certificates'] {
 }
 
 /** Describes the cluster for a person, one fact on each line. */
-export function reportLines(survey: Survey, json: AdoptJson): string[] {
+export function reportLines(survey: ClusterSurvey, json: AdoptJson): string[] {
   const { members, auth, obstacles, clusterId } = json
-  const nodes = namesFor(survey.members)
+  const nodeNames = namesFor(survey.members)
   const renamed = (name: string, index: number): string =>
-    nodes[index] === name ? '' : `, ${nodes[index]} in the inventory`
+    nodeNames[index] === name ? '' : `, ${nodeNames[index]} in the inventory`
   return [
     `cluster ${clusterId}, ${members.length} member${members.length === 1 ? '' : 's'}`,
     ...members.flatMap(({ name, id, host, version, runs, data, certificates }, index) => [
@@ -114,21 +119,23 @@ export function reportLines(survey: Survey, json: AdoptJson): string[] {
   ]
 }
 
-function tlsLine(survey: Survey, { members, caKey }: AdoptJson): string {
-  const all = survey.members.flatMap(({ etcd }) => (etcd === undefined ? [] : [etcd.settings]))
+function tlsLine(survey: ClusterSurvey, { members, caKey }: AdoptJson): string {
+  const allSettings = survey.members.flatMap(({ etcd }) => (etcd === undefined ? [] : [etcd.settings]))
   if (
-    !all.some((settings) => /(https|unixs):/.test(`${settings['listen-client-urls']} ${settings['listen-peer-urls']}`))
+    !allSettings.some((settings) =>
+      /(https|unixs):/.test(`${settings['listen-client-urls']} ${settings['listen-peer-urls']}`),
+    )
   )
     return `without TLS; after the conversion, ${suggest`tls enable`} adds it without downtime`
   if (caKey !== null) return `the key of the CA is ${caKey.path} on ${caKey.host}`
   if (members.some(({ certificates }) => certificates.length > 0))
     return 'the key of the CA was not found: if you have it, name it with --ca-cert and --ca-key when you convert; otherwise members will also trust a new CA'
-  return all.some((settings) => 'cert-file' in settings || 'peer-cert-file' in settings)
+  return allSettings.some((settings) => 'cert-file' in settings || 'peer-cert-file' in settings)
     ? 'with TLS, but its certificates could not be read'
     : 'with TLS, by certificates that etcd has signed itself'
 }
 
-function v2Line({ v2Keys }: Survey, { members }: AdoptJson): string[] {
+function v2Line({ v2Keys }: ClusterSurvey, { members }: AdoptJson): string[] {
   const sentence = v2Sentence(v2Keys)
   if (sentence === undefined) return []
   const version = members.find((member) => member.version !== null)?.version ?? '3.3.0'

@@ -1,18 +1,19 @@
 import { logsInByCertificate } from '#deployed/login/layout.ts'
 import { clientPrograms, type ClientProgram, type ProgramName } from '#etcd/client-programs.ts'
+import { isSince } from '#etcd/releases/flags.ts'
 import { statusNeedsRoot, statusOpenSince, morePermissionChecksSince } from '#etcd/releases/root-calls.ts'
-import { isSince } from '#etcd/settings/flags.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth, Cluster } from '#inventory/model.ts'
+import { isNamedAfter } from './user-of-client.ts'
 import { coversPrefix, permissionsOf } from './users/permissions.ts'
 
 /** How a client program logs in, according to the inventory. */
 export interface ClientLogin {
   /** Absent if the inventory has no user for it. */
   user?: string
-  /** False: the common name of its certificate is the login. */
+  /** If false, it logs in with the common name of its certificate instead of a password. */
   hasPassword: boolean
-  /** What the program needs and the inventory lacks. */
+  /** What the program needs and the inventory lacks, as messages with advice. */
   lacks: string[]
 }
 
@@ -25,12 +26,17 @@ interface Client {
   user: string | undefined
 }
 
-/** Returns undefined if the inventory has no `auth`, or if the program uses no keys. */
+/**
+ * Works out how a client program, such as Patroni, logs in to etcd, and what the inventory lacks for that. Returns
+ * undefined if the inventory has no `auth`, or if the program uses no keys.
+ */
 export function clientLogin(cluster: Cluster, client: Client): ClientLogin | undefined {
   const { auth } = cluster
   const { program, name } = client
   const needs = clientPrograms[program]
   if (auth === undefined || needs.login === undefined) return undefined
+  // A program logs in only by `certificate`, only by password at etcd's JSON `gateway`, or in `either` way. The common
+  // name counts only if the cluster takes certificates as logins.
   const cn = logsInByCertificate(cluster) ? client.cn : undefined
   const byCertificate =
     needs.login === 'certificate' || (needs.login === 'either' && cn !== undefined && client.user === undefined)
@@ -54,10 +60,17 @@ export function clientLogin(cluster: Cluster, client: Client): ClientLogin | und
   return { ...(user !== undefined && { user }), hasPassword: true, lacks }
 }
 
+/**
+ * Guesses the user as which a client logs in: one with the name of the client or the program, else root for etcdctl.
+ * Otherwise it takes a user with a password, preferring one that is named after the client, and returns undefined if
+ * that leaves several.
+ */
 function userWithPassword(auth: Auth, { program, name }: Client): string | undefined {
   const named = [name, program].find((each) => each !== undefined && Object.hasOwn(auth.users, each))
   if (named !== undefined || program === 'etcdctl') return named ?? root
-  const [only, ...others] = Object.keys(auth.users).filter((user) => hasPassword(auth, user))
+  const all = Object.keys(auth.users).filter((user) => hasPassword(auth, user))
+  const namedAfterClient = all.filter((user) => isNamedAfter(user, name ?? program))
+  const [only, ...others] = namedAfterClient.length > 0 ? namedAfterClient : all
   return others.length === 0 ? only : undefined
 }
 
@@ -70,6 +83,7 @@ function noCertificateLogin(cluster: Cluster, program: string): string {
   return `${program} can log in only by its certificate, which needs ${needed}`
 }
 
+/** Describes, with advice, each right that the program needs and the inventory does not give to `user`. */
 function rightsLacking(
   { version }: Cluster,
   auth: Auth,
@@ -103,15 +117,17 @@ function rightsLacking(
 
 type NeededKeys = NonNullable<ClientProgram['alsoNeeds']>
 
+/** The prefixes that the program needs, and to which these roles do not give enough access. */
 function keysLacking(auth: Auth, roles: readonly string[], needs: ClientProgram): NeededKeys[] {
   if (needs.prefix === undefined) return []
   const granted = roles.flatMap((role) => permissionsOf(auth.roles[role] ?? {}))
-  const own = {
+  const defaultKeys = {
     access: 'readWrite',
     prefix: needs.prefix,
     why: `keeps its keys in ${needs.prefix} by default`,
   } as const
-  return [own, ...(needs.alsoNeeds ? [needs.alsoNeeds] : [])].filter(({ access, prefix }) => {
+  return [defaultKeys, ...(needs.alsoNeeds ? [needs.alsoNeeds] : [])].filter(({ access, prefix }) => {
+    // With `sharesPrefix`, one installation uses only some of the keys below the prefix, so a narrower permission fits.
     const fitting = granted.filter(
       (each) => coversPrefix(each, prefix) || (needs.sharesPrefix === true && isBelow(each.key.toString(), prefix)),
     )
@@ -122,7 +138,8 @@ function keysLacking(auth: Auth, roles: readonly string[], needs: ClientProgram)
 }
 
 /**
- * Rejects keys with `*`: etcd does not treat it as a wildcard, so such a permission covers none of the program's keys.
+ * Whether a permission's key lies below the prefix. A key with `*` does not count: etcd does not treat that as a
+ * wildcard, so such a permission covers none of the program's keys.
  */
 function isBelow(key: string, prefix: string): boolean {
   return key.startsWith(prefix) && !key.includes('*')

@@ -5,14 +5,14 @@ import type { RoleOptions } from '#inventory/define.ts'
 import type { Auth } from '#inventory/model.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { table } from '#ui/table.ts'
 import { driftOf, type AuthDrift } from './status/drift.ts'
 import { compareWithoutAsking } from './status/read.ts'
 import { driftLines } from './status/text.ts'
 import { roleOptionsOf } from './users/inventory-value.ts'
-import { merged, permissionText } from './users/permissions.ts'
-import { needMemberForAuth, readAuthOn, type FoundAuth } from './users/read.ts'
+import { mergedPermissions, permissionText } from './users/permissions.ts'
+import { needMemberForAuth, readAuthOn, type CurrentAuth } from './users/read.ts'
 
 /** The output of `auth list --json`: what etcd has, and how the inventory differs if it has `auth`. */
 export interface AuthJson extends AuthDrift {
@@ -25,26 +25,26 @@ export interface AuthJson extends AuthDrift {
   roles: ({ name: string } & RoleOptions)[]
 }
 
-/** Returns exit code 4 if etcd differs from an inventory with `auth`. */
+/** Prints etcd's users and roles. Returns exit code 4 if they differ from an inventory with `auth`. */
 export function authList(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'auth list', stdout: 'answer' }, options, async (session) => {
     const { cluster, observed } = await observeMembers(session)
     const { auth } = cluster
-    const found = await readAuthOn({ ...session, cluster }, needMemberForAuth(cluster, observed))
+    const currentAuth = await readAuthOn({ ...session, cluster }, needMemberForAuth(cluster, observed))
     const drift =
       auth === undefined
         ? { differences: [], notChecked: [] }
-        : driftOf(await compareWithoutAsking(cluster, auth, found, await session.state.openPki()))
+        : driftOf(await compareWithoutAsking(cluster, auth, currentAuth, await session.state.openPki()))
     const json: AuthJson = {
       v: 1,
       type: 'auth',
-      enabled: found.isOn,
-      users: [...found.users].map(([name, roles]) => ({ name, login: loginOf(auth, name), roles: [...roles] })),
-      roles: [...found.roles].flatMap(([name, all]) => (name === root ? [] : { name, ...roleOptionsOf(all) })),
+      enabled: currentAuth.isOn,
+      users: [...currentAuth.users].map(([name, roles]) => ({ name, login: loginOf(auth, name), roles: [...roles] })),
+      roles: [...currentAuth.roles].flatMap(([name, all]) => (name === root ? [] : { name, ...roleOptionsOf(all) })),
       ...drift,
     }
-    session.answer(`${options.json === true ? JSON.stringify(json) : await textOf(json, found)}\n`)
-    return auth !== undefined && (!found.isOn || drift.differences.length > 0) ? exitCode.differs : exitCode.done
+    session.answer(`${options.json === true ? JSON.stringify(json) : await textOf(json, currentAuth)}\n`)
+    return auth !== undefined && (!currentAuth.isOn || drift.differences.length > 0) ? exitCode.differs : exitCode.done
   })
 }
 
@@ -55,14 +55,15 @@ function loginOf(auth: Auth | undefined, name: string): AuthJson['users'][number
   return auth.users[name]?.password === undefined ? 'certificate' : 'password'
 }
 
-async function textOf(json: AuthJson, { roles }: FoundAuth): Promise<string> {
-  const colors = await colorsOf('stdout')
-  const mayOf = (role: string): string[] => {
-    const all = role === root ? ['everything'] : merged(roles.get(role) ?? []).map(permissionText)
+async function textOf(json: AuthJson, { roles }: CurrentAuth): Promise<string> {
+  const colors = await loadColorsFor('stdout')
+  const rightsOf = (role: string): string[] => {
+    const all = role === root ? ['everything'] : mergedPermissions(roles.get(role) ?? []).map(permissionText)
     return all.length === 0 ? ['use no key'] : all
   }
-  const roleRows = (role: string): string[][] => mayOf(role).map((may, index) => [index === 0 ? role : '', may])
+  const roleRows = (role: string): string[][] => rightsOf(role).map((may, index) => [index === 0 ? role : '', may])
   const unused = json.roles.filter(({ name }) => !json.users.some((user) => user.roles.includes(name)))
+  // The table has one row for each permission. A user or a role is named only in its first row.
   const rows = [
     ...json.users.flatMap(({ name, login, roles: granted }) =>
       (granted.length === 0 ? [['-', 'use no key']] : granted.flatMap(roleRows)).map((row, index) =>

@@ -11,7 +11,7 @@ import type { Session } from '#session/session.ts'
 import { openProvider } from '#session/stages/etcd-provider.ts'
 import { refuseMismatch } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
-import { ownChange } from '#session/stages/scope.ts'
+import { singleChange } from '#session/stages/scope.ts'
 import { noInputs } from '#session/stages/step-inputs.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
@@ -29,15 +29,16 @@ export interface Members {
   token: string
 }
 
-export async function openMembers(whole: Session): Promise<Members> {
-  const { auth, name, pki } = whole.cluster
+/** Reads the hosts and `pki/` for an `auth` command. Throws unless the inventory has `auth` and the cluster exists. */
+export async function openMembers(fullSession: Session): Promise<Members> {
+  const { auth, name, pki } = fullSession.cluster
   if (auth === undefined)
     throw usageError(
       'the inventory has no auth',
       `declare the users and roles first: ${manual('docs/auth.md')} shows how`,
     )
-  const all = await observeHosts(whole)
-  const session = withoutNewNodes(whole, all)
+  const all = await observeHosts(fullSession)
+  const session = withoutNewNodes(fullSession, all)
   const observed = hostsOf(session.cluster, all)
   const store = await session.state.openPki()
   const token = clusterToken(store, observed)
@@ -49,12 +50,15 @@ export async function openMembers(whole: Session): Promise<Members> {
 
 /** Whether a member does not run with the settings in `pki/` and in the inventory yet, as after an interrupted run. */
 export async function hasRestartsLeft({ session, observed }: Members): Promise<boolean> {
-  const provider = await openProvider(session, { scope: ownChange, uses: noInputs })
+  const provider = await openProvider(session, { scope: singleChange, uses: noInputs })
   const desired = await provider.prepare(observed, { purpose: 'plan' })
   return desired !== undefined && rollingRestart.next(desired, observed).length > 0
 }
 
-/** Restarts the members that do not run with the key and the settings in `pki/`, one at a time. */
+/**
+ * Restarts, one at a time, the members that do not run with the current settings and the key for login tokens in
+ * `pki/`. With `new key`, first replaces that key.
+ */
 export async function restartWithKey(
   { session, observed, store, token }: Members,
   options: ChangeOptions,
@@ -62,5 +66,5 @@ export async function restartWithKey(
 ): Promise<ObservedState> {
   if (key === 'new key') await withLocks(session, () => makeTokenKey(session.cluster, store, token, observed))
   const { default: playbook } = await import('../../../playbooks/auth.ts')
-  return (await runStages(session, playbook.stages, options, { scope: ownChange })).observed
+  return (await runStages(session, playbook.stages, options, { scope: singleChange })).observed
 }

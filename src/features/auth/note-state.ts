@@ -2,18 +2,19 @@ import { isDeepStrictEqual } from 'node:util'
 
 import type { PkiStore } from '#pki/store.ts'
 import { storedState } from './stored.ts'
-import type { FoundAuth } from './users/read.ts'
+import type { CurrentAuth } from './users/read.ts'
 
 /**
- * Records what a restore on empty hosts can no longer read: whether authentication is on, and a revision of the users
- * that has each password which was set. Writes only if that is new.
+ * Records facts that a restore on empty hosts can no longer read from etcd: whether authentication is on, and for each
+ * password that was set, an auth revision that has it. Writes only after a change.
  */
 export async function noteAuthState(
   store: PkiStore | undefined,
-  { isOn, clusterId, revision }: Pick<FoundAuth, 'isOn'> & Partial<Pick<FoundAuth, 'clusterId' | 'revision'>>,
+  { isOn, clusterId, revision }: Pick<CurrentAuth, 'isOn'> & Partial<Pick<CurrentAuth, 'clusterId' | 'revision'>>,
 ): Promise<void> {
   if (store === undefined) return
   const before = storedState.read(store)
+  // An empty hash marks a password that is being changed. The others get this revision, unless they have one.
   const passwords =
     revision === undefined || before?.clusterId !== clusterId
       ? undefined

@@ -20,33 +20,45 @@ import { withSession, type Session } from '#session/session.ts'
 import { applyWave } from '#session/stages/apply.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { passwordReset, startAfterReset } from '#steps/login/reset-root-password.ts'
-import { keepOnHosts } from './keep-on-hosts.ts'
+import { installRootPassword } from './keep-on-hosts.ts'
+import { noteInvalidatedLogins } from './logins/invalidated.ts'
 import { secretOf } from './restored/decide.ts'
 import { tokenKinds } from './tokens/kinds.ts'
 import { warnOfOldPatroni } from './tokens/old-patroni.ts'
 import { warnOfKeptTokens, warnOfOldTokens } from './tokens/warnings.ts'
-import { askingReader, compare, nothingFound, refuseUnusable } from './users/compare.ts'
+import { askingReader, compare, emptyAuth, refuseUnusable } from './users/compare.ts'
 import { notePassword, recordingPasswords } from './users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from './users/read.ts'
 
-/** Gives root the password of the inventory without a login. The change goes through raft, so no write is lost. */
+/**
+ * Replaces a forgotten password of root with that of the inventory, without a login. One member restarts twice for
+ * this. The change goes through raft, so no write is lost.
+ */
 export function authResetRoot(options: ChangeOptions): Promise<ExitCode> {
-  return withSession({ command: 'auth enable --reset-root' }, options, async (whole) => {
-    const { cluster, emit } = whole
-    const secret = await newPassword(whole)
+  return withSession({ command: 'auth enable --reset-root' }, options, async (fullSession) => {
+    const { cluster, emit } = fullSession
+    const secret = await newPassword(fullSession)
+    // The hosts keep the password of root in a file, which is compared by its checksum.
     const { sha256 } = bytesContent((await passwordFile(secret, cluster.name)).reveal())
-    await withLocks(whole, async (session) => {
-      const first = await observeHosts(session)
-      await refuseOtherHosts(session, first)
-      const observed = await resume(session, first, sha256)
-      // An interrupted run may have set it.
-      const isSet = acceptedPassword(observed) === sha256
-      if (isSet) await keepOnHosts(session, secret)
-      const node = isSet ? needMemberForAuth(cluster, observed) : await reset(session, options, secret, observed)
-      const found = await readAuthOn(session, node)
+    await withLocks(fullSession, async (session) => {
+      const atStart = await observeHosts(session)
+      await refuseOtherHosts(session, atStart)
+      const observed = await resume(session, atStart, sha256)
+      // An interrupted run may have set the password already.
+      const isPasswordSet = acceptedPassword(observed) === sha256
+      if (isPasswordSet) await installRootPassword(session, secret)
+      const node = isPasswordSet
+        ? needMemberForAuth(cluster, observed)
+        : await reset(session, options, secret, observed)
+      const currentAuth = await readAuthOn(session, node)
       const store = await session.state.openPki()
-      await recordingPasswords(store, found.clusterId, new Map([[root, secret]]), async () => {})
-      warnOfOldTokens(session, { observed, found }, [{ kind: 'password', user: root, roles: [root], what: '', why }])
+      // Record the password in `pki/`. The callback that would set it in etcd is empty, as that is done.
+      await recordingPasswords(store, currentAuth.clusterId, new Map([[root, secret]]), async () => {})
+      await noteInvalidatedLogins(store, [root])
+      // Tokens from the old password stay valid for a while. The warning takes a list of changes, so describe this one.
+      warnOfOldTokens(session, { observed, currentAuth }, [
+        { kind: 'password', user: root, roles: [root], what: '', why },
+      ])
     })
     emit({ type: 'note', message: 'root has the password of the inventory, and the hosts keep it' })
     return exitCode.done
@@ -55,10 +67,14 @@ export function authResetRoot(options: ChangeOptions): Promise<ExitCode> {
 
 const why = 'the present password of root is unknown'
 
+/**
+ * Reads root's password from the source that the inventory names, and throws if it is missing or unusable. `compare`
+ * does both. It gets an empty cluster to compare with, as etcd's users cannot be read without a login.
+ */
 async function newPassword(session: Session): Promise<Secret> {
   const { auth } = session.cluster
   const store = await session.state.openPki()
-  const comparison = auth && (await compare({ ...auth, users: {} }, nothingFound, store, askingReader(session)))
+  const comparison = auth && (await compare({ ...auth, users: {} }, emptyAuth, store, askingReader(session)))
   refuseUnusable(comparison?.unusable ?? [])
   const secret = comparison && secretOf(comparison.passwords, root)
   if (secret !== undefined) return secret
@@ -72,10 +88,11 @@ async function newPassword(session: Session): Promise<Secret> {
 async function refuseOtherHosts(session: Session, observed: ObservedState): Promise<void> {
   const { cluster, state } = session
   refuse(session, wrongHostProblems(cluster, observed))
+  // `formed` is the record of the bootstrap, both in `pki/` and on each host.
   const clusterId = (await state.openPki())?.records.formed?.clusterId
   const others = cluster.nodes.filter(({ name }) => {
-    const on = reached(observed, name)
-    return on?.process !== undefined && (clusterId === undefined || on.formed?.clusterId !== clusterId)
+    const hostState = reached(observed, name)
+    return hostState?.process !== undefined && (clusterId === undefined || hostState.formed?.clusterId !== clusterId)
   })
   if (others.length === 0) return
   throw refusedError({
@@ -92,9 +109,9 @@ async function refuseOtherHosts(session: Session, observed: ObservedState): Prom
 async function resume(session: Session, observed: ObservedState, sha256: string): Promise<ObservedState> {
   const { cluster } = session
   const starts = cluster.nodes.flatMap((node) => {
-    const on = reached(observed, node.name)
-    const hasPassword = on?.files.get(loginLayoutOf(cluster).password)?.sha256 === sha256
-    return hasPassword && !isHealthy(on) ? [startAfterReset(cluster, node)] : []
+    const hostState = reached(observed, node.name)
+    const hasPassword = hostState?.files.get(loginLayoutOf(cluster).password)?.sha256 === sha256
+    return hasPassword && !isHealthy(hostState) ? [startAfterReset(cluster, node)] : []
   })
   if (starts.length === 0) return observed
   const [failure] = await applyWave(session, starts, 1)
@@ -102,38 +119,52 @@ async function resume(session: Session, observed: ObservedState, sha256: string)
   return observeHosts(session)
 }
 
+/** Asks for consent, and sets the password through one member, which it returns. */
 async function reset(session: Session, options: ChangeOptions, secret: Secret, before: ObservedState): Promise<Node> {
   const { cluster, ask } = session
   const node = memberToRestart(session, before)
   refuse(session, checkDeletedData(cluster, before, new Set([node.name])))
+  // If members sign their login tokens (JWT), a new password outdates the tokens of all clients.
   if (tokenKinds(before).signed.length > 0) {
     warnOfKeptTokens(session)
     await warnOfOldPatroni(session, node.name, 'users')
   }
   const question = `${node.name} restarts twice, and clients with a password must log in again. Replace the present password of root with that of the inventory?`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
-  await confirmQuorumImpact(session, options, { names: [node.name], why }, await observeHosts(session))
+  const latest = await observeHosts(session)
+  // The member must still be healthy. The quorum check would let an unhealthy one restart unchecked, although it may
+  // only have answered late and still vote.
+  if (!isHealthy(reached(latest, node.name)))
+    throw refusedError({
+      host: node.name,
+      message: 'the member has not answered again, so it is unknown whether its restart keeps the quorum',
+      next: `check it with ${suggest`status`}, then run the same command again`,
+    })
+  await confirmQuorumImpact(session, options, { names: [node.name], why }, latest)
   const store = await session.state.openPki()
   if (store !== undefined) await notePassword(store, root, secret)
-  await keepOnHosts(session, secret)
+  await installRootPassword(session, secret)
+  // A temporary certificate lets the script log in as root. The 2 numbers this batch of changes in the progress
+  // display, after that of `resume`.
   const [failure] = await applyWave(session, [passwordReset(cluster, node, await makeThrowawayRoot(), why)], 2)
   if (failure !== undefined) throw failure
   session.restarted.add(node.name)
   return node
 }
 
+/** Chooses a healthy member, a follower if possible. Refuses if root can still log in, as no reset is needed then. */
 function memberToRestart({ cluster }: Session, observed: ObservedState): Node {
   const healthy = cluster.nodes.flatMap((node) => {
-    const on = reached(observed, node.name)
-    return on !== undefined && isHealthy(on) ? [{ node, on }] : []
+    const hostState = reached(observed, node.name)
+    return hostState !== undefined && isHealthy(hostState) ? [{ node, hostState }] : []
   })
-  const chosen = healthy.find(({ on }) => !isLeader(on)) ?? healthy[0]
+  const chosen = healthy.find(({ hostState }) => !isLeader(hostState)) ?? healthy[0]
   if (chosen === undefined)
     throw new DeployError({
       message: 'no healthy member was reached, and a password can be changed only with quorum',
       next: `to see what is wrong: ${suggest`status`}`,
     })
-  if (healthy.some(({ on }) => lacksLogin(on))) return chosen.node
+  if (healthy.some(({ hostState }) => lacksLogin(hostState))) return chosen.node
   throw refusedError({
     message: 'etcd-deploy can still log in as root, so no member needs to restart',
     next: `to set the password of the inventory: ${suggest`up`}`,

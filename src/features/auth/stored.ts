@@ -18,7 +18,9 @@ export const storedState = storedFile(
   z.object({
     /** The cluster token of a new cluster whose first `up` has not yet turned authentication on. */
     newCluster: z.string().optional(),
-    /** A restored cluster has another ID, and the passwords of its snapshot. */
+    /**
+     * The cluster in which `passwords` were set. A restored cluster has another ID, and the passwords of its snapshot.
+     */
     clusterId: z.string().optional(),
     /**
      * The revision of the users after the last change with authentication on. A member with a lower one is outdated.
@@ -26,6 +28,10 @@ export const storedState = storedFile(
     lastChange: z.object({ clusterId: z.string().regex(/^\d*$/), revision: z.number() }).optional(),
     /** Whether authentication was on when it was last read or switched. An older release that writes drops this key. */
     isOn: z.boolean().optional(),
+    /** The users whose password was changed, or that were deleted, in the last day. Their clients may be locked out. */
+    endedLogins: z.array(z.object({ user: z.string(), at: z.string() })).optional(),
+    /** The users that the last restore has left without a password, and that have got none since. */
+    lockedByRestore: z.array(z.string()).optional(),
     /**
      * The salted hashes of the passwords that were set. A hash is empty while its password is being changed. From
      * `revision` on, the users of the cluster have this password.

@@ -1,14 +1,19 @@
-import { combineErrors, DeployError, exitCode } from '#base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { needsPassword } from '#deployed/login/layout.ts'
 import type { Additions, Preparing } from '#desired/additions.ts'
 import type { Wave } from '#engine/plan.ts'
+import { refuse } from '#engine/refuse.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
 import { askForOldPassword, oldRootRefusal } from '#login/old-password.ts'
-import type { ObservedState } from '#observe/state.ts'
+import { areAllHealthy } from '#observe/all-healthy.ts'
+import { takesCertificateLogin } from '#observe/login.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import type { FollowUp } from '#session/stages/follow-up.ts'
+import { memberUserProblems, warnOfMemberUsers } from './member-users.ts'
 import { clusterToken, forgetNewCluster, isNewCluster, noteNewCluster } from './new-cluster.ts'
 import { noteAuthState } from './note-state.ts'
 import { declaredClients, warnOfLockedOut } from './switch/locked-out.ts'
@@ -16,11 +21,19 @@ import { tokenAdditions } from './tokens/token-key.ts'
 import { warnOfOldTokens, warnOfOutdatedTokens } from './tokens/warnings.ts'
 import { applyUsers } from './users/apply.ts'
 import { changesOf } from './users/changes.ts'
-import { warnOfNewPasswords, watchingLogins } from './users/clients.ts'
-import { askingReader, compare, nothingFound, previewReader, refuseUnusable, type Comparison } from './users/compare.ts'
-import { turnOn, type Difference } from './users/differences.ts'
-import { isTyped } from './users/passwords.ts'
-import { memberForAuth, readAuthOn } from './users/read.ts'
+import { applyAndWatchClients } from './users/clients.ts'
+import {
+  askingReader,
+  compare,
+  emptyAuth,
+  previewReader,
+  refuseUnusable,
+  type AuthComparison,
+} from './users/compare.ts'
+import { confirmAuthChanges, lockOutWarnings } from './users/consent.ts'
+import { turnOn, type AuthDifference } from './users/differences.ts'
+import { lostAccess } from './users/lost-access.ts'
+import { memberForAuth, readAuthOn, type CurrentAuth } from './users/read.ts'
 
 /** Returns the key and the settings for tokens. Every command needs them for the desired state of a member. */
 export async function prepareMembers(facts: Preparing): Promise<Additions | undefined> {
@@ -28,15 +41,21 @@ export async function prepareMembers(facts: Preparing): Promise<Additions | unde
   return tokenAdditions(facts)
 }
 
-/** The part of `plan` and `up` that is about users and roles. */
+/**
+ * The part of `plan` and `up` that is about users and roles. `check` runs before the stages, which set up the members
+ * on the hosts, and `apply` after them.
+ */
 export function usersInUp(auth: Auth): FollowUp {
   return {
     // Missing passwords refuse only the first `up`. They must not prevent the repair of an existing cluster.
     async check(session) {
       const store = await session.state.openPki()
-      if (store?.records.formed === undefined)
-        refuseUnusable((await compare(auth, nothingFound, store, askingReader(session))).unusable)
-      // The stages may need the password of root already.
+      // `formed` is recorded at the bootstrap. Without it, this is the first `up`.
+      if (store?.records.formed === undefined) {
+        refuse(session, memberUserProblems(session.cluster))
+        refuseUnusable((await compare(auth, emptyAuth, store, askingReader(session))).unusable)
+      }
+      // If the inventory has an outdated password of root, ask about it now, as the stages may log in with it.
       const refusal = await oldRootRefusal(session)
       if (refusal !== undefined) await askForOldPassword(session, root, refusal)
     },
@@ -45,27 +64,64 @@ export function usersInUp(auth: Auth): FollowUp {
   }
 }
 
+/**
+ * Asks for consent to the changes of users before the stages change a host. If a member is unhealthy, the stages may
+ * repair it first, and `apply` asks afterwards.
+ */
+export async function confirmUsers(auth: Auth, session: Session, observed: ObservedState): Promise<void> {
+  // A run for only some nodes (`--on`, in `session.on`) changes no user, with one exception: if the members will no
+  // longer accept a certificate as a login, root must get its password.
+  const setsRoot =
+    needsPassword(session.cluster) && reachedHosts(observed).some(([, hostState]) => takesCertificateLogin(hostState))
+  if (!setsRoot && (session.on !== undefined || !areAllHealthy(session.cluster, observed))) return
+  const node = memberForAuth(session.cluster, observed)
+  if (node === undefined) return
+  // If the users cannot be read now, `apply` asks later.
+  const currentAuth = await readAuthOn(session, node).catch((error: unknown) => {
+    if (session.signal.aborted || !(error instanceof DeployError)) throw error
+  })
+  if (currentAuth === undefined) return
+  // With `--on`, compare only root.
+  const onlyRoot = {
+    ...currentAuth,
+    roles: new Map(),
+    users: new Map([...currentAuth.users].filter(([name]) => name === root)),
+  }
+  const [inInventory, inEtcd] =
+    session.on === undefined ? [auth, currentAuth] : [{ ...auth, roles: {}, users: {} }, onlyRoot]
+  const { differences } = await compare(inInventory, inEtcd, await session.state.openPki(), askingReader(session))
+  await confirmAuthChanges(session, { auth: inInventory, currentAuth: inEtcd, differences, node, observed })
+}
+
 async function plan(auth: Auth, session: Session, observed: ObservedState): Promise<Wave<unknown>[]> {
   const { cluster, emit } = session
   const store = await session.state.openPki()
-  const exists = clusterToken(store, observed) !== undefined
-  const node = exists ? memberForAuth(cluster, observed) : cluster.nodes[0]
+  const clusterExists = clusterToken(store, observed) !== undefined
+  // Refuse users that are named like a member's certificate: etcd's JSON gateway would run anonymous requests as them.
+  if (!clusterExists) refuse(session, memberUserProblems(cluster))
+  const node = clusterExists ? memberForAuth(cluster, observed) : cluster.nodes[0]
   if (node === undefined) {
     emit({ type: 'warning', message: notChecked })
     return []
   }
-  const found = exists ? await readAuthOn(session, node) : nothingFound
-  const comparison = await compare(auth, found, store, previewReader(cluster, session.reveal))
-  const turnsOn = !found.isOn && (!exists || isNewCluster(store, observed))
+  const currentAuth = clusterExists ? await readAuthOn(session, node) : emptyAuth
+  const comparison = await compare(auth, currentAuth, store, previewReader(cluster, session.reveal))
+  // `up` turns authentication on only in a new cluster. An existing one needs `auth enable`.
+  const turnsOn = !currentAuth.isOn && (!clusterExists || isNewCluster(store, observed))
   warnOfPasswords(session, comparison.unusable)
-  if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), found)
+  if (currentAuth.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(cluster), currentAuth)
   else warnOfOff(session)
-  const changed = comparison.differences.filter(({ kind }) => kind === 'password')
-  if (found.isOn) warnOfNewPasswords(session, changed)
-  warnOfOldTokens(session, { observed, found }, changed)
-  if (found.isOn) await warnOfOutdatedTokens(session, node, { observed, found }, comparison.differences)
-  const differences = [...comparison.differences.map(withConsent), ...(turnsOn ? [turnOn] : [])]
-  return differences.length === 0 ? [] : [changesOf(cluster, node, differences, found)]
+  warnOfMemberUsers(session, observed, currentAuth.users.keys())
+  const passwordChanges = comparison.differences.flatMap((each) => (each.kind === 'password' ? each : []))
+  if (currentAuth.isOn)
+    for (const warning of lockOutWarnings(passwordChanges, lostAccess(auth, currentAuth))) emit(warning)
+  warnOfOldTokens(session, { observed, currentAuth }, passwordChanges)
+  if (currentAuth.isOn) await warnOfOutdatedTokens(session, node, { observed, currentAuth }, comparison.differences)
+  const differences = [
+    ...comparison.differences.map((each) => withConsentNote(each, currentAuth)),
+    ...(turnsOn ? [turnOn] : []),
+  ]
+  return differences.length === 0 ? [] : [changesOf(cluster, node, differences, currentAuth)]
 }
 
 async function apply(auth: Auth, session: Session, options: ChangeOptions, observed: ObservedState): Promise<void> {
@@ -74,77 +130,52 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   const store = await session.state.openPki()
   const isNew = isNewCluster(store, observed)
   const comparison = await compare(auth, await readAuthOn(session, node), store, askingReader(session))
-  const { found, unusable } = comparison
-  const turnsOn = isNew && !found.isOn
-  // A run without changes also works with a read-only `pki/`.
-  await noteAuthState(store, found).catch((error: unknown) => {
+  const { currentAuth, unusable, differences } = comparison
+  const turnsOn = isNew && !currentAuth.isOn
+  // Record the state of authentication in `pki/`, for a later restore. Ignore a failure, so that a run without changes
+  // also works with a read-only `pki/`.
+  await noteAuthState(store, currentAuth).catch((error: unknown) => {
     if (!(error instanceof DeployError)) throw error
   })
-  // Without the password of root, etcd-deploy may lock itself out.
+  // Do not turn authentication on with an unusable password: without root's, etcd-deploy may lock itself out.
   if (turnsOn) refuseUnusable(unusable)
-  const { allowed, refusals } = await askForConsent(auth, session, comparison)
-  if (found.isOn) await warnOfOutdatedTokens(session, node, { observed, found }, allowed)
-  const change = (): Promise<void> =>
+  const consent = await confirmAuthChanges(session, { auth, currentAuth, differences, node, observed })
+  const { allowed } = consent
+  if (currentAuth.isOn) await warnOfOutdatedTokens(session, node, { observed, currentAuth }, allowed)
+  const applyChanges = (): Promise<void> =>
     applyUsers(session, options, node, { auth, passwords: comparison.passwords, allowed, turnsOn, observed })
-  if (allowed.length > 0 || turnsOn) await (found.isOn ? watchingLogins(session, allowed, change) : change())
+  const hasWork = allowed.length > 0 || turnsOn
+  // With authentication on, a change can lock out clients, so they are watched meanwhile.
+  if (hasWork && !currentAuth.isOn) await applyChanges()
+  const refusesClients = hasWork && currentAuth.isOn && (await applyAndWatchClients(session, consent, applyChanges))
   if (isNew) await forgetNewCluster(store)
   if (turnsOn)
     session.emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
-  if (found.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(session.cluster), found)
+  if (currentAuth.isOn || turnsOn) warnOfLockedOut(session, auth, declaredClients(session.cluster), currentAuth)
   else warnOfOff(session)
   warnOfPasswords(
     session,
     unusable.filter(({ isNeeded }) => !isNeeded),
   )
+  const deleted = new Set(allowed.flatMap((each) => (each.kind === 'deletion' && each.of === 'user' ? each.name : [])))
+  const remaining = [...currentAuth.users.keys()].filter((user) => !deleted.has(user))
+  const hasMemberUsers = warnOfMemberUsers(session, observed, remaining)
+  // An unusable password that a change needs (`isNeeded`) is an error. Throw it only now, so that it does not block the
+  // other changes.
   refuseUnusable(unusable.filter(({ isNeeded }) => isNeeded))
-  if (refusals.length > 0) throw combineErrors(refusals, 'some changes of users and roles need your consent')
-}
-
-/**
- * Asks before deleting users or roles and before setting typed passwords. If a question cannot be asked, its refusal is
- * returned instead of thrown, so that the other changes are applied first.
- */
-async function askForConsent(
-  auth: Auth,
-  { ask, emit }: Session,
-  { differences }: Comparison,
-): Promise<{ allowed: Difference[]; refusals: DeployError[] }> {
-  const subjects = differences.flatMap((each) => (each.kind === 'deletion' ? [`the ${each.of} ${each.name}`] : []))
-  const questions = [
-    {
-      about: differences.filter(({ kind }) => kind === 'deletion'),
-      question: `etcd has ${subjects.join(', ')}, which the inventory does not name. Delete?`,
-      kept: `not in the inventory, and not deleted: ${subjects.join(', ')}`,
-    },
-    // A typing mistake must not become the new password.
-    ...differences.flatMap((each) => {
-      if (each.kind !== 'password' && each.kind !== 'password-check') return []
-      if (!isTyped(auth, each.user)) return []
-      const question = `Set the password of ${each.user} to the one that you typed (${each.why})?`
-      return { about: [each], question, kept: `the password of ${each.user} was not changed` }
-    }),
-  ]
-  const [declined, refusals]: [Set<Difference>, DeployError[]] = [new Set(), []]
-  for (const { about, question, kept } of questions.filter((each) => each.about.length > 0)) {
-    const isConfirmed = await ask.confirm(question, '--yes').catch((error: unknown) => {
-      if (!(error instanceof DeployError) || error.exitCode !== exitCode.refused) throw error
-      refusals.push(error)
-      return false
-    })
-    if (isConfirmed) continue
-    for (const each of about) declined.add(each)
-    emit({ type: 'warning', message: kept })
-  }
-  return { allowed: differences.filter((each) => !declined.has(each)), refusals }
+  if (refusesClients || hasMemberUsers) session.needsAttention?.()
 }
 
 const notChecked = 'users and roles are not checked: no healthy member was reached'
 
-function withConsent(difference: Difference): Difference {
-  return difference.kind === 'deletion' ? { ...difference, why: `${difference.why}; up asks first` } : difference
+/** Adds to the reason in a plan that `up` will ask before this change. */
+function withConsentNote(difference: AuthDifference, { isOn }: CurrentAuth): AuthDifference {
+  const { kind, why } = difference
+  if (kind === 'deletion' || (kind === 'password' && isOn)) return { ...difference, why: `${why}; up asks first` }
+  return kind === 'password-check' && isOn ? { ...difference, why: `${why}; if it differs, up asks first` } : difference
 }
 
-function warnOfPasswords({ emit }: Session, unusable: Comparison['unusable']): void {
+function warnOfPasswords({ emit }: Session, unusable: AuthComparison['unusable']): void {
   for (const { user, error, isNeeded } of unusable) {
     const message = isNeeded ? `up cannot set the password of ${user}` : `the password of ${user} is not checked`
     const code = error.code === 'password-replaced' ? error.code : 'password-not-checked'

@@ -3,7 +3,7 @@ export { backUpAfterDowngrade, backUpAfterRestore, type RestoredBy } from './fir
 export { backupObstacles } from './obstacles.ts'
 export { deleteDefaultBackups, findDefaultBackups, type PurgedBackups } from './purge.ts'
 export type { BackupsStatus } from './status/ages.ts'
-export { hashDatabase, testBeforeRestore, testRestore, type Tested } from './stored/test-restore.ts'
+export { hashDatabase, testBeforeRestore, testRestore, type SnapshotToTest } from './stored/test-restore.ts'
 export { checkBackupSpace } from './stored/backup-space.ts'
 export { removeBackupTimer } from './job/steps.ts'
 export { backupOptionsOn } from './job/options.ts'

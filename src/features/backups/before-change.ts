@@ -11,31 +11,33 @@ import { saveOn } from './now.ts'
 
 /**
  * Makes sure that a host which stays in the cluster has a good backup of the current data. Saves a new backup if there
- * were writes since the last one. Returns undefined if no host has the job for the default backups.
+ * were writes since the last one. Returns undefined if no host has the job for the default backups. Otherwise returns
+ * the backup's name. In `before`, `without` is a member whose data may be damaged, and `leaving` a node that the
+ * command removes.
  */
 export async function backUpBeforeChange(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
   const { of: session, without, leaving } = before
   const { settings } = jobLayoutOf(session.cluster)
-  const hasJob = reachedHosts(observed).some(([, on]) => on.files.has(settings))
+  const hasJob = reachedHosts(observed).some(([, hostState]) => hostState.files.has(settings))
   if (!hasJob && session.cluster.backup?.isDefault === true) return undefined
-  const healthy = reachedHosts(observed).filter(([name, on]) => name !== without && isHealthy(on))
-  const statuses = healthy.flatMap(([, on]) => on.etcd?.status ?? [])
+  const healthy = reachedHosts(observed).filter(([name, hostState]) => name !== without && isHealthy(hostState))
+  const statuses = healthy.flatMap(([, hostState]) => hostState.etcd?.status ?? [])
   const present = {
     clusterId: statuses[0]?.clusterId,
     revision: Math.max(...statuses.map(({ revision }) => Number(revision))),
     without,
     leaving,
   }
-  const find = async (): Promise<BackupJson | undefined> =>
+  const findFresh = async (): Promise<BackupJson | undefined> =>
     (await readBackups(session)).find((backup) => isFresh(backup, present))
-  // A follower has more time than the leader.
+  // Prefer a follower, which is less busy than the leader.
   const [host, ...others] = healthy
     .filter(([name]) => name !== leaving)
     .toSorted(([, a], [, b]) => Number(isLeader(a)) - Number(isLeader(b)))
     .map(([name]) => name)
-  let backup = await find()
+  let backup = await findFresh()
   if (backup === undefined && host !== undefined)
-    backup = await saveInTurn(session, [host, ...others], (each) => saveAndFind(session, each, find))
+    backup = await saveInTurn(session, [host, ...others], (each) => saveAndFind(session, each, findFresh))
   if (backup === undefined) throw noBackup()
   session.emit({
     type: 'note',
@@ -49,10 +51,12 @@ interface Present extends Pick<BeforeChange, 'without' | 'leaving'> {
   revision: number
 }
 
+/** Whether a backup has the current data, can be trusted, and lies on a host that stays. */
 export function isFresh(
   backup: Pick<BackupJson, 'clusterId' | 'revision' | 'host' | 'member' | 'comparedWith' | 'suspect'>,
   { clusterId, revision, without, leaving }: Present,
 ): boolean {
+  // A backup of the possibly damaged member counts only if another member had the same data.
   const isTrusted = backup.suspect === null && (backup.member !== without || backup.comparedWith !== null)
   const stays = backup.host !== without && backup.host !== leaving
   return backup.clusterId === clusterId && backup.revision >= revision && isTrusted && stays

@@ -8,7 +8,7 @@ import { restoreHelp } from './restore-help.ts'
 export function addBackup(root: Command, end: (code: ExitCode) => void): void {
   const backup = declareParent(root, 'backup', {
     group: 'Operate',
-    place: 110,
+    position: 110,
     summary: 'list, start and fetch the backups on the hosts',
   })
     .description('work with the backups that the hosts save by themselves')
@@ -19,8 +19,8 @@ export function addBackup(root: Command, end: (code: ExitCode) => void): void {
     .description('list the backups on all hosts, the newest first, and the times that the journal can restore')
     .action(async (options) => end(await (await import('./list.ts')).backupList(options)))
 
-  const now = declareCommand(backup, 'now', { kind: 'reads' })
-  withHostOptions(now, ['backup now', 'backup now --on node2'])
+  const nowCommand = declareCommand(backup, 'now', { kind: 'reads' })
+  withHostOptions(nowCommand, ['backup now', 'backup now --on node2'])
     .description('save a backup on each host now, one after the other, and then the journal')
     .option('--on <nodes>', 'only on these nodes (names, separated by commas)')
     .action(async (options) => end(await (await import('./now.ts')).backupNow(options)))

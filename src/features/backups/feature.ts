@@ -6,6 +6,6 @@ import { addSnapshot } from './snapshot/cli.ts'
 export const backups: Feature = {
   commands: [addBackup, addSnapshot],
   files: jobFiles,
-  insteadOfSnapshot: async (...given) => (await import('./before-change.ts')).backUpBeforeChange(...given),
+  insteadOfSnapshot: async (...args) => (await import('./before-change.ts')).backUpBeforeChange(...args),
   status: async () => [(await import('./status/section.ts')).backupsSection],
 }

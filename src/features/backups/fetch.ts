@@ -10,10 +10,10 @@ export function backupFetch(name: string, file: string | undefined, options: Com
   return withSession({ command: 'backup fetch' }, options, async (session) => {
     const target = file ?? `${name}.db`
     refuseExisting(target)
-    const found = await findBackup(session, name)
-    refuse(session, doubtsAbout(found))
-    const path = await fetchBackup(session, found, target)
-    session.emit({ type: 'note', message: `${path}: revision ${found.revision}, from ${found.host}` })
+    const backup = await findBackup(session, name)
+    refuse(session, doubtsAbout(backup))
+    const path = await fetchBackup(session, backup, target)
+    session.emit({ type: 'note', message: `${path}: revision ${backup.revision}, from ${backup.host}` })
     return exitCode.done
   })
 }

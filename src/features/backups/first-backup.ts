@@ -15,14 +15,15 @@ export interface RestoredBy {
 }
 
 /**
- * Saves the first backup of a restored cluster. Until then, its journal continues no backup, and the loss of all hosts
- * would lose every write since the restore.
+ * Saves the first backup of a restored cluster. Until then, its journal (the saved log of writes) has no backup to be
+ * replayed onto, and the loss of all hosts would lose every write since the restore.
  */
 export function backUpAfterRestore(session: Session, { request, from = '' }: RestoredBy): Promise<void> {
   const sourceTime = /\d{4}-\d\d-\d\dT\d\d-\d\d-\d\dZ/.exec(basename(from)) ?? []
   return saveOrWarn(session, 'the restored cluster may have no backup or copy yet', async (host) => {
-    // A host without a backup begins its journal at the present revision. After the backup, that would leave revisions
-    // that only the first host saves, and its loss would make all later journals useless.
+    // Start the journals of the other hosts first. A host without a backup starts its journal at the current revision.
+    // If it started after the backup, only the first host would have the revisions in between, and the loss of that
+    // host would make all later journals useless.
     const others = connectedHosts(session).filter((name) => name !== host)
     await saveJournal(session, others)
     await saveOn(session, host, [request, ...sourceTime].join(' '))
@@ -35,7 +36,7 @@ export function backUpAfterDowngrade(session: Session): Promise<void> {
   return saveOrWarn(session, risk, (host) => saveOn(session, host))
 }
 
-/** The cluster is complete, so a failure or Ctrl-C is only a warning. */
+/** The restore or downgrade has already succeeded, so a failure or Ctrl-C here is only a warning. */
 async function saveOrWarn(session: Session, risk: string, save: (host: NodeName) => Promise<unknown>): Promise<void> {
   const { cluster, emit, signal } = session
   // Use the first host, because its journal job is the first to run.

@@ -5,19 +5,23 @@ import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { task } from '#engine/task.ts'
 import { connectedHosts, saveJournal } from '#features/journal/api.ts'
-import { neededBackup } from '#features/past/api.ts'
+import { requireBackupSettings } from '#features/past/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile } from '#observe/data/stored-database.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { jobLayoutOf } from './job/layout.ts'
 
-/** Runs the job of the timer now: on one host after the other, because each reads the whole database of a member. */
+/**
+ * Runs `backup now`: starts the backup job that a systemd timer normally starts. The hosts run it one after the other,
+ * because each reads the whole database of a member. Then it saves the journal, the log of changes between backups.
+ */
 export function backupNow(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'backup now' }, options, async (session) => {
-    neededBackup(session.cluster)
+    requireBackupSettings(session.cluster)
     const errors: DeployError[] = []
     for (const name of session.connections.keys()) {
+      // `session.on` has the hosts of `--on`, if that is given.
       if (session.on?.has(name) === false) continue
       try {
         await saveOn(session, name)
@@ -27,7 +31,7 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
       }
     }
     const hosts = connectedHosts(session).filter((name) => session.on?.has(name) !== false)
-    if (session.on === undefined) await restoreTurns(session, hosts)
+    if (session.on === undefined) await respreadTimers(session, hosts)
     if (!(await saveJournal(session, hosts)))
       errors.push(
         new DeployError({
@@ -41,8 +45,11 @@ export function backupNow(options: ChangeOptions): Promise<ExitCode> {
   })
 }
 
-/** The first host keeps its schedule. A failure only leaves the turns close together, so it is ignored. */
-async function restoreTurns({ cluster, connections, signal }: Session, hosts: readonly string[]): Promise<void> {
+/**
+ * Staggers the hosts' timers again after all have run at once. The first host keeps its schedule. A failure only leaves
+ * the next backups close together, so it is ignored.
+ */
+async function respreadTimers({ cluster, connections, signal }: Session, hosts: readonly string[]): Promise<void> {
   const script = { text: restoreTurn, args: [`${cluster.service.name}-backup.timer`] }
   const options = { what: 'spread the next backups', signal, timeoutMs: 60_000 }
   await Promise.allSettled(hosts.slice(1).map((host) => runScript(hostOf(connections, host), script, options)))
@@ -51,13 +58,13 @@ async function restoreTurns({ cluster, connections, signal }: Session, hosts: re
 const restoreTurn = shellFile(import.meta.url, './restore-turn.sh')
 
 /**
- * Runs the backup job on one host. `restore` is written to the field of that name in the backup's description. If it is
- * set, the job deletes no backups of another cluster ID.
+ * Runs the backup job on one host. Only a restore passes `restoreDescription`, for the first backup of its new cluster.
+ * The text is stored with the backup, and keeps the job from deleting backups of another cluster ID.
  */
 export async function saveOn(
   { cluster, connections, signal, emit }: Session,
   name: string,
-  restore = '',
+  restoreDescription = '',
 ): Promise<void> {
   const unit = `${cluster.service.name}-backup.service`
   const what = `save a backup on ${name}`
@@ -65,9 +72,9 @@ export async function saveOn(
     const options = { what, signal, timeoutMs: 24 * 3_600_000, onProgress }
     const args = [
       unit,
-      neededBackup(cluster).directory,
+      requireBackupSettings(cluster).directory,
       databaseFile(clusterOn(cluster, name)),
-      restore,
+      restoreDescription,
       jobLayoutOf(cluster).cache,
     ]
     const { code, stdout } = await runScript(hostOf(connections, name), { text: start, args }, options)
@@ -78,7 +85,7 @@ export async function saveOn(
         message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? lines}`,
       })
       for (const line of lines.split('\n'))
-        if (remarkable.test(line)) emit({ type: 'warning', host: name, message: line })
+        if (noteworthyLine.test(line)) emit({ type: 'warning', host: name, message: line })
       return
     }
     throw new DeployError({
@@ -95,6 +102,7 @@ export async function saveOn(
   })
 }
 
+/** An exit code of start-job.sh, as are the keys of `failures`. */
 const notInstalled = 5
 const failures: Record<number, string> = {
   [notInstalled]: 'this host has no job for backups yet',
@@ -102,6 +110,6 @@ const failures: Record<number, string> = {
 }
 
 /** Lines of a successful job that the user must see. */
-const remarkable = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/
+const noteworthyLine = /^(the (data of|number of keys|keys could not)|no other member) |: the disk is too small/
 
 const start = shellFile(import.meta.url, './start-job.sh')

@@ -20,9 +20,9 @@ export function backupObstacles(cluster: Cluster, observed: ObservedState): Back
     return [{ code, host: undefined, message: `the hosts save no backups: ${noBackup.collision}`, next }]
   }
   if (backup === undefined) return []
-  return reachedHosts(observed).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
     // `adopt` has not converted this member yet.
-    const paths = on.found === undefined ? foreignFiles(cluster, on) : []
+    const paths = hostState.found === undefined ? foreignFiles(cluster, hostState) : []
     if (paths.length === 0) return []
     const message = `etcd-deploy cannot install its backups, because it does not manage these files: ${paths.join(', ')}`
     return { code, host, message, next: [`rename or remove the files, then run: ${suggest`up`}`, orOff] }

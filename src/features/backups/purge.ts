@@ -12,24 +12,35 @@ import { jobLayoutOf } from './job/layout.ts'
 
 /** The backups that `down --purge` deletes. */
 export interface PurgedBackups {
-  /** The present cluster is among them even without a backup, because a timer may save one before it is removed. */
+  /**
+   * The clusters whose default backups are deleted. The present one is listed even if it has no backup yet, because a
+   * timer may save one before `down` has finished.
+   */
   clusterIds: string[]
   backups: StoredBackup[]
 }
 
 export interface StoredBackup {
   host: string
+  /**
+   * `default`: saved while the inventory had no key `backup`. `configured`: saved while it had one. `renamed`: the user
+   * has given it another name.
+   */
   kind: 'default' | 'renamed' | 'configured'
   clusterId: string
   name: string
 }
 
-/** Finds the backups that the inventory has never asked for, and prints which ones will be deleted and which stay. */
+/**
+ * Hosts save backups even if the inventory has no key `backup`. `down --purge` deletes only these default backups,
+ * never those that the user has asked for. Finds them, and prints which backups will be deleted and which stay.
+ */
 export async function findDefaultBackups(session: Session, observed: ObservedState): Promise<PurgedBackups> {
   const { cluster, connections, signal, emit } = session
   const none = { clusterIds: [], backups: [] }
   const directory = cluster.backup?.directory ?? defaultBackupDirectory(cluster.service.name)
   const hosts = reachedHosts(observed)
+  // `noBackup` is an object if the default directory collides with another path. The hosts have then saved no backups.
   if (typeof cluster.noBackup === 'object') return none
   if (cluster.backup !== undefined && cluster.backup.isDefault !== true) {
     emit({ type: 'note', message: `the backups in ${directory} stay, because the inventory sets backup` })
@@ -48,32 +59,41 @@ export async function findDefaultBackups(session: Session, observed: ObservedSta
     return none
   }
   const stored = listings.flatMap(({ host, stdout }) => parseStored(host, stdout))
-  const present = hosts.flatMap(([, on]) =>
-    on.formed ? { clusterId: on.formed.clusterId.replace(/^0+/, ''), isConfigured: hasConfiguredJob(cluster, on) } : [],
+  // The ID of the present cluster, from each host's bootstrap marker (`formed`). Backups have it without leading zeros.
+  const present = hosts.flatMap(([, hostState]) =>
+    hostState.formed
+      ? { clusterId: hostState.formed.clusterId.replace(/^0+/, ''), isConfigured: hasConfiguredJob(cluster, hostState) }
+      : [],
   )
   const purged = choosePurged(stored, present)
-  for (const [host, own] of Map.groupBy(purged.backups, (backup) => backup.host))
+  for (const [host, hostBackups] of Map.groupBy(purged.backups, (backup) => backup.host))
     emit({
       type: 'note',
-      message: `${host}: --purge deletes these backups in ${directory}: ${own.map(({ name }) => name).join(', ')}`,
+      message: `${host}: --purge deletes these backups in ${directory}: ${hostBackups.map(({ name }) => name).join(', ')}`,
     })
-  const kept = stored.length - purged.backups.length
-  if (kept > 0)
-    emit({ type: 'note', message: `--purge keeps ${countText(kept, 'renamed or configured backup')} in ${directory}` })
+  const keptCount = stored.length - purged.backups.length
+  if (keptCount > 0)
+    emit({
+      type: 'note',
+      message: `--purge keeps ${countText(keptCount, 'renamed or configured backup')} in ${directory}`,
+    })
   return purged
 }
 
-/** All backups of a cluster ID stay if any host shows that its inventory has once set `backup`. */
+/**
+ * Chooses the default backups to delete. If any backup or host shows that a cluster once had the key `backup`, all
+ * backups of that cluster stay.
+ */
 export function choosePurged(
   stored: readonly StoredBackup[],
   present: readonly { clusterId: string; isConfigured: boolean }[],
 ): PurgedBackups {
-  const signs = [
+  const evidence = [
     ...stored.map(({ clusterId, kind }) => ({ clusterId, isConfigured: kind === 'configured' })),
     ...present,
   ]
-  const clusterIds = [...Map.groupBy(signs, ({ clusterId }) => clusterId)]
-    .filter(([id, own]) => /^[0-9a-f]{1,16}$/.test(id) && own.every(({ isConfigured }) => !isConfigured))
+  const clusterIds = [...Map.groupBy(evidence, ({ clusterId }) => clusterId)]
+    .filter(([id, group]) => /^[0-9a-f]{1,16}$/.test(id) && group.every(({ isConfigured }) => !isConfigured))
     .map(([id]) => id)
   const backups = stored.filter(({ kind, clusterId }) => kind === 'default' && clusterIds.includes(clusterId))
   return { clusterIds, backups }
@@ -96,7 +116,10 @@ export async function deleteDefaultBackups(
   )
 }
 
-/** The user may have deleted `backup` from the inventory without an `up` since. */
+/**
+ * Whether the host's job comes from an explicit `backup` key. The user may have deleted that key from the inventory
+ * without running `up` since.
+ */
 function hasConfiguredJob(cluster: Cluster, { files }: ReachedHost): boolean {
   const settings = files.get(jobLayoutOf(cluster).settings)?.text
   return settings !== undefined && !/^is_default=/m.test(settings)

@@ -1,5 +1,5 @@
 /** What other features may import from this one. */
-export { confirmOverwrite, issueClient, writeClientFiles } from './issue-client.ts'
+export { confirmOverwrite } from './issue-client.ts'
 export { checkPeerIsolation, isPeerIsolationDue, preparePeerIsolation } from './peers/isolate.ts'
 export { provePeerIsolation } from './peers/verify.ts'
 export type { CertificateRequestStatus } from './signer/status.ts'

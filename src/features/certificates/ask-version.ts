@@ -5,8 +5,8 @@ import type { TLSSocket } from 'node:tls'
 import { request } from '#observe/http-request.ts'
 
 /**
- * The status of `GET /version`. With TLS 1.3, a member rejects our certificate only after the handshake, so only an
- * answer proves that it was accepted.
+ * Sends `GET /version`, and returns the HTTP status. With TLS 1.3, a member rejects our certificate only after the
+ * handshake, so only an answer proves that it was accepted.
  */
 export async function askVersion(secure: TLSSocket, signal: AbortSignal): Promise<number | undefined> {
   const asked = request({ createConnection: () => secure, path: '/version', headers: { host: 'member' }, signal })

@@ -1,5 +1,5 @@
 import { words } from '#base/suggest.ts'
-import { claimRules } from '#observe/claim-rules.ts'
+import { hostRecordRules } from '#observe/claim-rules.ts'
 import type { Feature } from '#session/feature.ts'
 import { addCerts } from './certs/cli.ts'
 import { addRotateCerts } from './rotate/cli.ts'
@@ -10,7 +10,7 @@ export const certificates: Feature = {
   commands: [addCerts, addRotateCerts, addTls],
   operations: {
     [rotationName]: {
-      claim: claimRules(
+      claim: hostRecordRules(
         (is) =>
           is.object({
             from: is.count.optional(),
@@ -23,7 +23,7 @@ export const certificates: Feature = {
       load: async () => (await import('./rotate/recorded.ts')).recordedRotation,
     },
     'tls enable': {
-      claim: claimRules(
+      claim: hostRecordRules(
         (is) => is.object({ mode: is.literal(['mutual', 'server']) }),
         ({ mode }) => words`tls enable --mode ${mode}`,
       ),
@@ -32,6 +32,7 @@ export const certificates: Feature = {
   },
   status: async () => [
     (await import('./status.ts')).certificatesSection,
+    (await import('./connections/status.ts')).revokedConnectionsSection,
     (await import('./peers/status.ts')).peerPortSection,
     (await import('./signer/status.ts')).signerSection,
   ],

@@ -4,9 +4,14 @@ import { deliver, excusedMachines, type DeliveryOptions } from '#features/delive
 import type { Cluster } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
 
-/** A failed delivery keeps the operation paused, as the next stage locks out every client that lacks its files. */
+/**
+ * A CA rotation and `tls enable` pause until the clients have their new files. This class copies those files to the
+ * clients' machines before the operation passes such a pause. A failed delivery keeps it paused, as the next stage
+ * locks out every client that lacks its files. The user can excuse machines with `--allow-undelivered`.
+ */
 export class PauseDeliveries {
   readonly #options: DeliveryOptions
+  /** The machines whose delivery has failed, and that are not excused. */
   #holding: readonly string[] = []
 
   constructor(cluster: Cluster, options: DeliveryOptions) {
@@ -20,8 +25,9 @@ export class PauseDeliveries {
     this.#options = options
   }
 
-  /** Delivers before `--continue` or `--no-pause` passes a pause. */
+  /** Delivers before `--continue` or `--no-pause` passes a pause. Returns false if the operation must stay paused. */
   async mayPass(session: Session): Promise<boolean> {
+    // With `'nothing'`, a failed delivery does not throw.
     const { failed } = await deliver(session, this.#options, 'nothing')
     this.#holding = failed.filter((name) => !excusedMachines(this.#options).includes(name))
     return !this.isHeld

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
+import { unwantedKeys } from '#desired/unused-keys.ts'
 import {
   certificatePath,
   certificatesOnDisk,
@@ -12,6 +13,7 @@ import { reached, reachedHosts } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { isDue, isDueByHand } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { unwantedKeyWarnings } from '#preflight/certificates/unwanted-keys.ts'
 import type { StatusFacts, StatusSection, StatusWarning } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
@@ -31,7 +33,9 @@ interface Json {
   certificatesDue: CertificateDue[]
 }
 
-/** Certificates on the hosts that expire soon, or that do not fit their member. */
+/**
+ * The part of `status` about the certificates on the hosts: those that expire soon, or that do not fit their member.
+ */
 export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
   read: async (_, pki) => pki,
   evaluate: (facts, pki) => ({
@@ -42,6 +46,7 @@ export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
       ...unrecordedWarnings(facts, pki),
       ...keylessWarnings(facts, pki),
       ...tooShortWarnings(facts, pki),
+      ...unrevokedWarnings(facts, pki),
     ],
   }),
   needsAttention: ({ certificatesDue }) => certificatesDue.length > 0,
@@ -54,19 +59,20 @@ export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
 function dueCertificates(facts: StatusFacts): CertificateDue[] {
   const { cluster } = facts
   if (cluster.tls.mode === 'off') return []
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const due = cluster.nodes.flatMap(({ name: host }) => {
-    const ofHost = (use: 'admin' | 'CA', path: string) =>
-      lastOf(certificatesOnDisk(facts, host, path)).map((certificate) => ({
+    const onDisk = (use: 'admin' | 'CA', path: string) =>
+      lastToExpire(certificatesOnDisk(facts, host, path)).map((certificate) => ({
         use,
+        // Only a person can replace a CA, so it is due earlier.
         ...validity(certificate, facts, use === 'CA' ? isDueByHand : isDue),
       }))
     const all = [
       ...memberCertificates(facts, host),
-      ...ofHost('admin', at.adminCert),
-      ...ofHost('CA', at.peerCa),
-      ...ofHost('CA', at.clientCa),
-      ...(cluster.pki.signer === undefined ? [] : ofHost('CA', at.adminCa)),
+      ...onDisk('admin', layout.adminCert),
+      ...onDisk('CA', layout.peerCa),
+      ...onDisk('CA', layout.clientCa),
+      ...(cluster.pki.signer === undefined ? [] : onDisk('CA', layout.adminCa)),
     ]
     return all.flatMap(({ use, notAfter, daysLeft: days, due: isNear }) =>
       isNear && notAfter !== null && days !== null ? [{ host, use, notAfter, daysLeft: days }] : [],
@@ -79,8 +85,9 @@ function dueCertificates(facts: StatusFacts): CertificateDue[] {
 function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
   const pairs = facts.cluster.nodes.flatMap(({ name: host }) => memberUses.map((use) => ({ host, use })))
   return pairs.flatMap(({ host, use }) => {
-    // A member that is not converted yet uses the certificate files of another tool.
+    // `found`: another tool still runs this member, with its own certificate files.
     if (reached(facts.observed, host)?.found !== undefined) return []
+    // `wire` has the results of TLS handshakes with each member.
     const served = facts.wire.get(host)?.[use]
     const [file] = installedFor(facts, host, use)
     if (served?.kind !== 'served' || file === undefined || served.certificate.fingerprint === file.fingerprint)
@@ -92,12 +99,27 @@ function unexpectedCertificates(facts: StatusFacts): StatusWarning[] {
   })
 }
 
-/** After an adoption without the key of the CA, nothing else would tell of it until the certificates are due. */
+/**
+ * Warns if `pki/` lacks the CA's key, as after an adoption without it. Otherwise nobody would notice until the
+ * certificates are due.
+ */
 function keylessWarnings({ cluster, observed }: StatusFacts, pki: PkiStore | undefined): StatusWarning[] {
   if (pki === undefined || pki.canIssue || cluster.pki.signer !== undefined) return []
-  if (reachedHosts(observed).some(([, on]) => on.operation !== undefined)) return []
+  if (reachedHosts(observed).some(([, hostState]) => hostState.operation !== undefined)) return []
   const message = 'pki/ lacks the key of the CA, so members get no new certificates'
   return [{ host: undefined, message, next: [`replace the CA: ${suggest`rotate-certs --ca`}`], severity: 'attention' }]
+}
+
+/** Warns of keys that should have been revoked. An unfinished operation revokes them at its end. */
+function unrevokedWarnings({ cluster, observed, operation }: StatusFacts, pki: PkiStore | undefined): StatusWarning[] {
+  if (pki === undefined) return []
+  if (operation !== undefined) {
+    const isHostLeaving = cluster.tls.mode !== 'off' && ['member remove', 'member replace'].includes(operation.name)
+    const message = `the keys of the host that leaves may stay valid until ${operation.name} is finished, which also works without that host`
+    return isHostLeaving ? [{ code: 'keys-not-revoked', host: undefined, message, next: [], severity: 'note' }] : []
+  }
+  const warnings = unwantedKeyWarnings(pki, unwantedKeys(cluster, pki, observed))
+  return warnings.map((warning) => ({ ...warning, host: undefined, severity: 'attention' }))
 }
 
 function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
@@ -113,16 +135,17 @@ function rejectedWarnings({ rejected = [] }: StatusFacts): StatusWarning[] {
 function dueLines({ certificatesDue }: Json, colors: Colors): string[] {
   return certificatesDue.map(({ host, use, notAfter, daysLeft }) => {
     const when = expiryText(daysLeft, notAfter)
-    const whose = use === 'CA' || use === 'admin' ? null : host
-    const subject = use === 'CA' ? 'the CA' : `${whose === null ? 'the ' : 'its '}${use} certificate`
+    const hostShown = use === 'CA' || use === 'admin' ? null : host
+    const subject = use === 'CA' ? 'the CA' : `${hostShown === null ? 'the ' : 'its '}${use} certificate`
+    // A certificate that expires together with its CA cannot be extended without a new CA.
     const endsWithCa = certificatesDue.some((each) => each.use === 'CA' && each.notAfter === notAfter)
     const next = endsWithCa ? suggest`rotate-certs --ca` : suggest`rotate-certs`
-    return `${markedLine('!', whose, subject, colors)} ${daysLeft < 0 ? colors.red(when) : when}: ${next}`
+    return `${markedLine('!', hostShown, subject, colors)} ${daysLeft < 0 ? colors.red(when) : when}: ${next}`
   })
 }
 
-/** Returns the certificate of a bundle that expires last. During a CA rotation, the old CA may expire. */
-function lastOf(bundle: Certificate[]): Certificate[] {
+/** Only the certificate of a bundle that expires last matters: during a CA rotation, the old CA may expire. */
+function lastToExpire(bundle: Certificate[]): Certificate[] {
   return bundle.toSorted((a, b) => b.notAfter.getTime() - a.notAfter.getTime()).slice(0, 1)
 }
 

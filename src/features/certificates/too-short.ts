@@ -5,13 +5,14 @@ import { isClientRevoked } from '#desired/revoked-clients.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
 import { reachedHosts } from '#observe/state.ts'
 import { daysLeft, yearDays } from '#pki/reissue.ts'
-import { labelOf } from '#pki/signer/request.ts'
+import { requestLabel } from '#pki/signer/request.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
 
 /**
- * Warns of certificates with a shorter life than the inventory gives them, as nobody expects their expiry. `maintain`
- * renews them itself, and an unfinished operation would refuse the advice.
+ * Returns the warnings of `status` about certificates with a shorter life than the inventory gives them, as nobody
+ * expects their expiry. There are none if `maintain` runs on a schedule, as it renews them itself. Nor are there any
+ * during an unfinished operation, which would refuse the command that they advise.
  */
 export function tooShortWarnings(facts: StatusFacts, store: PkiStore | undefined): StatusWarning[] {
   const { cluster, observed, clusterId, operation, now } = facts
@@ -21,10 +22,14 @@ export function tooShortWarnings(facts: StatusFacts, store: PkiStore | undefined
     const leaf = isClientRevoked(store, request) ? undefined : store.leaf(request.name, request.kind)
     return leaf !== undefined && isTooShort({ ...leaf, days: request.days }, store) ? [leaf] : []
   })
-  const own = short.filter(({ adopted }) => adopted !== true)
-  // `up` keeps adopted certificates until their last third. Without a schedule, they get the warning of long ones.
+  const issuedByUs = short.filter(({ adopted }) => adopted !== true)
+  // `adopted` certificates come from another tool, and `up` keeps them until the last third of their life. Warn of them
+  // a year ahead, unless short lives are normal here because of `maintain` or a signer (`followsLifetime`).
   const adopted = short.filter((leaf) => leaf.adopted === true && daysLeft(leaf.certificate, now) < yearDays)
-  return [...warningOf(own, suggest`up`), ...(followsLifetime(facts) ? [] : warningOf(adopted, suggest`rotate-certs`))]
+  return [
+    ...warningOf(issuedByUs, suggest`up`),
+    ...(followsLifetime(facts) ? [] : warningOf(adopted, suggest`rotate-certs`)),
+  ]
 }
 
 function warningOf(leaves: readonly StoredLeaf[], command: string): StatusWarning[] {
@@ -35,7 +40,7 @@ function warningOf(leaves: readonly StoredLeaf[], command: string): StatusWarnin
       code: 'certificates-too-short',
       severity: 'attention',
       host: undefined,
-      message: `certificates have a shorter life than new ones would get, and the first expires on ${first}: ${leaves.map(labelOf).join(', ')}`,
+      message: `certificates have a shorter life than new ones would get, and the first expires on ${first}: ${leaves.map(requestLabel).join(', ')}`,
       next: [`renew them, which needs no restart: ${command}`],
     },
   ]

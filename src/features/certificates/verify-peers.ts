@@ -14,6 +14,7 @@ import type { Sans } from '#pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { askVersion } from './ask-version.ts'
 
+/** The result of testing TLS between all members. `failed` has the pairs that connected, but whose test failed. */
 export interface PeerProof {
   /** The number of successful handshakes. Each pair of members is tested in both directions. */
   proved: number
@@ -23,8 +24,9 @@ export interface PeerProof {
 }
 
 /**
- * Tests the peer certificate of each member with every other member, from its own host. Existing connections prove
- * nothing, as they keep the certificates with which they were opened.
+ * Tests that the members accept each other's peer certificates: opens a new connection from each member's host to every
+ * other member. The members' existing connections prove nothing, as they keep the certificates with which they were
+ * opened.
  */
 export async function provePeers(
   { cluster, connections, signal }: Omit<ObserveContext, 'emit'>,
@@ -37,24 +39,25 @@ export async function provePeers(
   await Promise.all(
     pairs.map(({ from, to }) =>
       limit(async () => {
-        const [dialling, dialled] = [connections.get(from.name), connections.get(to.name)]
+        const fromConnection = connections.get(from.name)
+        const toConnection = connections.get(to.name)
         const leaf = store.leaf(memberLeafName(cluster, from.name), 'peer')
         // The member of an unreachable host may be stopped.
-        if (dialling?.kind !== 'connected' || dialled?.kind !== 'connected' || leaf === undefined) return
+        if (fromConnection?.kind !== 'connected' || toConnection?.kind !== 'connected' || leaf === undefined) return
         const pair = { from: from.name, to: to.name }
-        const within = AbortSignal.any([signal, AbortSignal.timeout(5000)])
+        const deadline = AbortSignal.any([signal, AbortSignal.timeout(5000)])
         try {
-          const socket = await dial(dialling.host, to, within)
+          const socket = await dial(fromConnection.host, to, deadline)
           if ('why' in socket) proof.notSeen.push({ ...pair, ...socket })
           else {
-            await shakeHandsAsPeer(socket, to, { leaf, trusted }, within)
+            await shakeHandsAsPeer(socket, to, { leaf, trusted }, deadline)
             proof.proved++
           }
         } catch (error) {
           signal.throwIfAborted()
-          // A member that rejects a certificate says so, or closes the connection.
-          if (within.aborted) proof.notSeen.push({ ...pair, why: lateText })
-          else proof.failed.push({ ...pair, answered: wordsOf(error) })
+          // A timeout is no rejection: a member that rejects a certificate says so, or closes the connection.
+          if (deadline.aborted) proof.notSeen.push({ ...pair, why: timeoutText })
+          else proof.failed.push({ ...pair, answered: errorText(error) })
         }
       }),
     ),
@@ -63,13 +66,13 @@ export async function provePeers(
 }
 
 const handshakesAtOnce = 8
-const lateText = 'no answer within 5 s'
+const timeoutText = 'no answer within 5 s'
 
 async function dial(host: Host, { peer }: Node, signal: AbortSignal): Promise<Duplex | { why: string }> {
   try {
     return await host.dial(peer.address, peer.port, signal)
   } catch (error) {
-    return { why: wordsOf(error) }
+    return { why: errorText(error) }
   }
 }
 
@@ -93,25 +96,31 @@ async function shakeHandsAsPeer(
   }
 }
 
-/** Ignores errors about the validity period: the controller's clock may be wrong, and members use their own. */
+/**
+ * Throws if the certificate is not trusted. Ignores its validity period, because the controller's clock may be wrong
+ * and members use their own. `refuseOtherNames` checks its names.
+ */
 function refuseUntrusted(secure: TLSSocket): void {
   // In spite of its type, this is a string.
   const problem = String(secure.authorizationError)
-  if (!secure.authorized && !ofTimeOrNames.has(problem)) throw new Error(problem)
+  if (!secure.authorized && !ignoredTlsErrors.has(problem)) throw new Error(problem)
 }
 
-/** Node.js compares the names only if it finds no other error, and some of its releases match no IPv6 address. */
+/**
+ * Throws unless the certificate names this address. Node.js checks that only if it finds no other error, and some of
+ * its releases match no IPv6 address.
+ */
 function refuseOtherNames(names: Sans, address: string): void {
   if (namesHost(names, address)) return
   const listed = [...names.dnsNames, ...names.ipAddresses].join(', ')
   throw new Error(`its certificate is valid for ${listed || 'no name'}, not for ${address}`)
 }
 
-const ofTimeOrNames = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED', 'ERR_TLS_CERT_ALTNAME_INVALID'])
+const ignoredTlsErrors = new Set(['CERT_NOT_YET_VALID', 'CERT_HAS_EXPIRED', 'ERR_TLS_CERT_ALTNAME_INVALID'])
 
-function wordsOf(error: unknown): string {
+function errorText(error: unknown): string {
   if (error instanceof DeployError) return error.message
   const { name, message, code } = error as NodeJS.ErrnoException
-  if (name === 'TimeoutError' || name === 'AbortError') return lateText
+  if (name === 'TimeoutError' || name === 'AbortError') return timeoutText
   return code === undefined || message.includes(code) ? message : `${code}: ${message}`
 }

@@ -29,9 +29,9 @@ export async function proveRefused(
     cluster.nodes.map(async (node) => {
       const connection = connections.get(node.name)
       if (connection?.kind !== 'connected') return undefined
-      const within = AbortSignal.any([signal, AbortSignal.timeout(5000)])
+      const deadline = AbortSignal.any([signal, AbortSignal.timeout(5000)])
       const { valid, ...port } = portOf(node)
-      const answers = (leaf: StoredLeaf): Promise<boolean> => isAnswered(port, connection.host, leaf, within)
+      const answers = (leaf: StoredLeaf): Promise<boolean> => isAnswered(port, connection.host, leaf, deadline)
       try {
         // Try a valid certificate first. If the member rejects that too, rejecting the other one proves nothing.
         if (valid === undefined || !(await answers(valid)))
@@ -39,7 +39,7 @@ export async function proveRefused(
         return { host: node.name, refuses: !(await answers(rejected)) }
       } catch (error) {
         signal.throwIfAborted()
-        return { host: node.name, why: within.aborted ? 'no answer within 5 s' : (error as Error).message }
+        return { host: node.name, why: deadline.aborted ? 'no answer within 5 s' : (error as Error).message }
       }
     }),
   )

@@ -9,39 +9,44 @@ import { presentFiles } from '#session/stages/scope.ts'
 import { provePeers, type PeerProof } from './verify-peers.ts'
 import { proveServed, type ServedProof } from './verify-served.ts'
 
-type Beside = Omit<ChangeRun, 'scope'>
+/** The options of the caller's run, which a restart inherits. */
+type CallerRun = Omit<ChangeRun, 'scope'>
 
 /**
  * Verifies with TLS handshakes that every member serves its newest certificates and that the other members accept them.
- * Restarts members that still serve previous ones, if the user agrees. `beside` has the unfinished operation, which
- * would otherwise refuse the restart.
+ * Restarts members that still serve previous ones, if the user agrees. `callerRun` names the caller's unfinished
+ * operation, if any, which would otherwise refuse the restart.
  */
 export async function proveCertificates(
   session: Session,
   options: ChangeOptions,
   store: PkiStore,
-  beside: Beside = {},
+  callerRun: CallerRun = {},
 ): Promise<void> {
   const { emit } = session
-  const prove = () => Promise.all([proveServed(session, store), provePeers(session, store)])
-  let [served, peers] = await prove()
+  const runHandshakes = () => Promise.all([proveServed(session, store), provePeers(session, store)])
+  let [served, peers] = await runHandshakes()
   if (served.stale.length > 0) {
-    await restartStale(session, options, served, beside)
-    ;[served, peers] = await prove()
+    await restartStale(session, options, served, callerRun)
+    ;[served, peers] = await runHandshakes()
     if (served.stale.length > 0)
       throw combineErrors(served.stale.map(stillStale), `${served.stale.length} new certificates are not in use`)
   }
   for (const { host, use, why } of served.notSeen)
     emit({ type: 'warning', host, message: `could not check which ${use} certificate the member serves: ${why}` })
-  const proved = countProved(session, peers)
-  emit({ type: 'note', message: provedText(session, served, proved) })
+  const peerHandshakes = reportPeerHandshakes(session, peers)
+  emit({ type: 'note', message: summaryText(session, served, peerHandshakes) })
 }
 
+/**
+ * Restarts the members that serve a previous certificate, with the files that they have (`presentFiles`). The caller's
+ * `renewal` is left out, as the new certificates are already installed.
+ */
 async function restartStale(
   session: Session,
   options: ChangeOptions,
   { stale }: ServedProof,
-  { renewal: _, ...beside }: Beside,
+  { renewal: _, ...callerRun }: CallerRun,
 ): Promise<void> {
   const hosts = [...new Set(stale.map(({ host }) => host))]
   for (const { host, use, serial, desired } of stale)
@@ -55,9 +60,9 @@ async function restartStale(
     throw combineErrors(stale.map(stillStale), 'new certificates are not in use')
   const { default: playbook } = await import('../../../playbooks/restart.ts')
   await runStages({ ...session, on: new Set(hosts) }, playbook(Date.now()).stages, options, {
-    ...beside,
+    ...callerRun,
     scope: presentFiles,
-    isCertain: true,
+    locksAtOnce: true,
   })
 }
 
@@ -71,8 +76,11 @@ function stillStale({ host, use, serial, desired }: ServedProof['stale'][number]
   })
 }
 
-/** Returns the number of successful handshakes between members. */
-function countProved({ emit }: Session, { proved, failed, notSeen }: PeerProof): number {
+/**
+ * Warns of handshakes between members that could not be tested, and throws if one failed. Returns the number of
+ * successful ones.
+ */
+function reportPeerHandshakes({ emit }: Session, { proved, failed, notSeen }: PeerProof): number {
   for (const [from, each] of Map.groupBy(notSeen, (pair) => pair.from)) {
     const others = each.map(({ to }) => to).join(', ')
     emit({
@@ -97,11 +105,11 @@ function countProved({ emit }: Session, { proved, failed, notSeen }: PeerProof):
   )
 }
 
-function provedText({ connections }: Session, { notSeen }: ServedProof, pairs: number): string {
+function summaryText({ connections }: Session, { notSeen }: ServedProof, peerHandshakes: number): string {
   const hosts = [...connections].filter(([, { kind }]) => kind === 'connected').map(([name]) => name)
-  const observed = hosts.filter((host) => !notSeen.some((each) => each.host === host))
-  const accepted = pairs === 0 ? '' : `; ${pairs} handshakes between members`
-  if (observed.length === 0 && pairs === 0)
+  const verifiedHosts = hosts.filter((host) => !notSeen.some((each) => each.host === host))
+  const accepted = peerHandshakes === 0 ? '' : `; ${peerHandshakes} handshakes between members`
+  if (verifiedHosts.length === 0 && peerHandshakes === 0)
     return 'the certificates are installed, but no TLS handshake could verify them'
-  return `verified with TLS handshakes: newest certificates on ${observed.join(', ') || 'no member'}${accepted}`
+  return `verified with TLS handshakes: newest certificates on ${verifiedHosts.join(', ') || 'no member'}${accepted}`
 }

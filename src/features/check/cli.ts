@@ -7,7 +7,7 @@ import { declareCommand } from '#session/declare-command.ts'
 export function addCheck(root: Command, end: (code: ExitCode) => void): void {
   const check = declareCommand(root, 'check', {
     kind: 'reads',
-    listed: { group: 'Start', place: 30, summary: 'measure whether disks, network and hardware suit etcd' },
+    listed: { group: 'Start', position: 30, summary: 'measure whether disks, network and hardware suit etcd' },
   })
   withHostOptions(check, ['check', 'check inventory.ts --write', 'check --load s'])
     .description('measure disks, network and hardware: do the hosts suit etcd, and for how large a cluster?')

@@ -8,7 +8,7 @@ import { readHardware } from '#observe/disk/hardware.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { measureDisks, measuredS } from './disks.ts'
 import { checkHostSettings } from './host-settings.ts'
@@ -17,29 +17,36 @@ import type { LoadResult } from './model.ts'
 import { readRoundTrips, withExactClocks } from './network.ts'
 import { checkText } from './text.ts'
 import { writeTiming } from './timing.ts'
-import { isComplete, verdictOf, type Measured } from './verdict.ts'
+import { isCheckComplete, verdictOf, type Measured } from './verdict.ts'
 
 export interface CheckOptions extends CommonOptions {
   write?: true
   load?: LoadResult['size']
 }
 
+/**
+ * Runs `check`, which measures whether the hosts' disks and network suit etcd. `--write` puts the recommended heartbeat
+ * and election timeout into the inventory, and `--load` measures under a write load.
+ */
 export function check(options: CheckOptions): Promise<ExitCode> {
   return withSession({ command: 'check', stdout: 'answer' }, options, async (session) => {
     const measured = await measure(session, options)
     const { recommended } = verdictOf(measured)
+    // Undefined if the timing could not be written.
     const edited = options.write === true ? await writeTiming(session, recommended) : session.cluster
+    // Judge again, with the timing that the inventory has now.
     const result = verdictOf({ ...measured, cluster: edited ?? session.cluster })
-    const view = { colors: await colorsOf('stdout'), columns: process.stdout.columns ?? 120 }
+    const view = { colors: await loadColorsFor('stdout'), columns: process.stdout.columns ?? 120 }
     session.answer(`${options.json === true ? jsonText(result) : checkText(result, view)}\n`)
+    // This is exit code 4: something needs attention.
     if (!result.suits || edited === undefined) return exitCode.differs
-    return isComplete(result) ? exitCode.done : exitCode.failed
+    return isCheckComplete(result) ? exitCode.done : exitCode.failed
   })
 }
 
-async function measure(connected: Session, { load: size }: CheckOptions): Promise<Measured> {
-  const { cluster, observed: first } = await observeMembers(connected)
-  const session = { ...connected, cluster }
+async function measure(fullSession: Session, { load: size }: CheckOptions): Promise<Measured> {
+  const { cluster, observed: first } = await observeMembers(fullSession)
+  const session = { ...fullSession, cluster }
   const { emit, signal } = session
   const missing = unreachableHosts(cluster, first).map(({ error }) => error)
   if (missing.length > 0) throw combineErrors(missing, `${missing.length} hosts cannot be measured`)

@@ -8,20 +8,27 @@ import { runScript } from '#engine/run-script.ts'
 import { parseMetrics, type DiskHistograms } from '#etcd/metrics.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { between, countOf, slowOperations } from '#observe/disk/latency.ts'
+import { between, histogramCount, slowOperations } from '#observe/disk/latency.ts'
 import { observeWires, type ObservedMetrics } from '#observe/network/tls-endpoints.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { warnOfOlderPki } from '#preflight/certificates/pki-current.ts'
 import type { Session } from '#session/session.ts'
 import { missingPrograms } from '#session/stages/missing-programs.ts'
 import type { DiskCheck } from './model.ts'
 
+/** The fewest fsyncs for a meaningful histogram: during the measurement, or since the start of the member. */
+const minFsyncs = { recent: 20, sinceStart: 100 }
+
+/** The latencies of a disk, or why it could not be measured. */
 export type DiskMeasured = { source: DiskCheck['source']; histograms: DiskHistograms } | { why: string; next: string[] }
 
+/** How many seconds a measurement lasts. */
 export const measuredS = 10
 
 /**
- * Reads running members before and after `meanwhile`. Hosts without a running member get a throwaway etcd, and so do
- * those of members that have written too little, unless `meanwhile` makes them write.
+ * Measures each host's disk by the metrics of its member, which are read before and after `meanwhile` runs. If a host
+ * has no running member, or that has written too little, a throwaway etcd is started there instead. `writes` says that
+ * `meanwhile` makes the members write enough. Also returns the result of `meanwhile`.
  */
 export async function measureDisks<T>(
   session: Session,
@@ -29,55 +36,69 @@ export async function measureDisks<T>(
   meanwhile: () => Promise<T>,
   { writes } = { writes: false },
 ): Promise<[Map<NodeName, DiskMeasured>, T]> {
+  // The certificates are needed to read the members' metrics over TLS.
   const pki = await session.state.openPki().catch(() => undefined)
+  await warnOfOlderPki(session, observed, pki)
   const connections = new Map(
     [...session.connections].filter(([name]) => reached(observed, name)?.process !== undefined),
   )
-  const read = () => observeWires({ ...session, connections }, wireCredentials(session.cluster, pki))
-  const first = await read()
-  const hasFigures = (name: NodeName): boolean => {
-    const metrics = first.get(name)?.metrics
+  const readMetrics = () => observeWires({ ...session, connections }, wireCredentials(session.cluster, pki))
+  const metricsBefore = await readMetrics()
+  const canMeasureMember = (name: NodeName): boolean => {
+    const metrics = metricsBefore.get(name)?.metrics
     return metrics?.kind === 'read' && (writes || !('why' in memberDisk(undefined, metrics)))
   }
-  const others = reachedHosts(observed).filter(([name]) => !hasFigures(name))
+  const hostsForThrowaway = reachedHosts(observed).filter(([name]) => !canMeasureMember(name))
   const [ofThrowaways, result] = await Promise.all([
-    Promise.all(others.map(async ([name, on]) => [name, await throwaway(session, name, on)] as const)),
+    Promise.all(
+      hostsForThrowaway.map(
+        async ([name, hostState]) => [name, await measureThrowaway(session, name, hostState)] as const,
+      ),
+    ),
     meanwhile(),
   ])
   const disks = new Map(ofThrowaways)
-  for (const [name, { metrics }] of await read()) {
-    const own = memberDisk(first.get(name)?.metrics, metrics)
-    if (!('why' in own) || !disks.has(name)) disks.set(name, own)
+  for (const [name, { metrics }] of await readMetrics()) {
+    const measured = memberDisk(metricsBefore.get(name)?.metrics, metrics)
+    // Prefer the member's own figures, but do not replace the result of a throwaway etcd with a failure.
+    if (!('why' in measured) || !disks.has(name)) disks.set(name, measured)
   }
   return [disks, result]
 }
 
-/** The histograms count from the start of the member, so only their difference shows the present state. */
+/**
+ * Takes a disk's latencies from two readings of a member's metrics. The histograms count from the member's start, so
+ * their difference is preferred, as it shows the present state.
+ */
 export function memberDisk(first: ObservedMetrics | undefined, second: ObservedMetrics): DiskMeasured {
   if (second.kind === 'not-seen') return { why: second.why, next: [`find the cause: ${suggest`status`}`] }
   const { disk, startedAtMs } = second.metrics
   const before = first?.kind === 'read' && first.metrics.startedAtMs === startedAtMs ? first.metrics.disk : undefined
   const recent = before && disk && between(before, disk)
-  if (recent !== undefined && (countOf(recent.fsync) >= 20 || slowOperations(recent).length > 0))
+  if (recent !== undefined && (histogramCount(recent.fsync) >= minFsyncs.recent || slowOperations(recent).length > 0))
     return { source: 'member', histograms: recent }
-  if (disk !== undefined && countOf(disk.fsync) >= 100) return { source: 'member since start', histograms: disk }
+  if (disk !== undefined && histogramCount(disk.fsync) >= minFsyncs.sinceStart)
+    return { source: 'member since start', histograms: disk }
   return { why: 'the member has written too little', next: [`let it write: ${suggest`check --load s`}`] }
 }
 
-async function throwaway(session: Session, host: NodeName, on: ReachedHost): Promise<DiskMeasured> {
+async function measureThrowaway(session: Session, host: NodeName, hostState: ReachedHost): Promise<DiskMeasured> {
   const { cluster, connections, signal } = session
   const { data, wal = data } = clusterOn(cluster, host).paths
-  // etcd reserves two log files of 64 MB, which must not fill the disk. A running member needs as much for itself.
-  const neededMiB = on.process === undefined ? 256 : 512
-  if ([data, wal].some((path) => (on.space.get(path)?.freeKiB ?? 0) < neededMiB * 1024))
+  // etcd preallocates two WAL files of 64 MB, which must not fill the disk. A running member needs as much for itself.
+  const neededMiB = hostState.process === undefined ? 256 : 512
+  if ([data, wal].some((path) => (hostState.space.get(path)?.freeKiB ?? 0) < neededMiB * 1024))
     return {
       why: `a throwaway etcd needs ${neededMiB} MiB of free space`,
       next: ['free space, then run the same command again'],
     }
-  const files = (await missingPrograms(session, host, programs)).filter(({ path }) => path === `${programs}/etcd`)
-  const args = [programs, files[0]?.path ?? layoutOf(cluster).etcd, wal, data, String(measuredS)]
+  // If the host lacks the inventory's release of etcd, upload it for this measurement.
+  const files = (await missingPrograms(session, host, throwawayBinFolder)).filter(
+    ({ path }) => path === `${throwawayBinFolder}/etcd`,
+  )
+  const args = [throwawayBinFolder, files[0]?.path ?? layoutOf(cluster).etcd, wal, data, String(measuredS)]
   const what = 'write to a throwaway etcd'
-  const script = { text, args, files }
+  const script = { text: throwawayScript, args, files }
   const { stdout, stderr } = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 600_000 })
   const [, first, second] = stdout.split('#@ metrics\n').map((page) => parseMetrics(page)?.disk)
   if (first !== undefined && second !== undefined)
@@ -93,5 +114,5 @@ async function throwaway(session: Session, host: NodeName, on: ReachedHost): Pro
 }
 
 /** The directory for the throwaway etcd's binaries. Some hosts mount /tmp and the data directory with `noexec`. */
-const programs = '/var/lib/.etcd-deploy-check'
-const text = shellFile(import.meta.url, './throwaway.sh')
+const throwawayBinFolder = '/var/lib/.etcd-deploy-check'
+const throwawayScript = shellFile(import.meta.url, './throwaway.sh')

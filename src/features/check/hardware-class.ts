@@ -17,15 +17,16 @@ type Host = Pick<HostCheck, 'cpus' | 'memoryBytes' | 'disk'>
 export function hardwareClass(hosts: readonly Host[]): { name: CheckJson['hardwareClass']; text: string } {
   const reached = classes.findLast((each) => lacking(hosts, each).length === 0)
   const next = classes.find((each) => lacking(hosts, each).length > 0)
-  const now = reached === undefined ? 'only for tests' : `for a cluster of class ${reached.name} (${reached.serves})`
+  const suitability =
+    reached === undefined ? 'only for tests' : `for a cluster of class ${reached.name} (${reached.serves})`
   const more = next === undefined ? '' : `; class ${next.name} needs ${lacking(hosts, next).join(' and ')}`
-  return { name: reached?.name ?? 'tests', text: now + more }
+  return { name: reached?.name ?? 'tests', text: suitability + more }
 }
 
 function lacking(hosts: readonly Host[], { cpus, memoryGiB, iops }: (typeof classes)[number]): string[] {
   const needs: [string, (host: Host) => boolean][] = [
     [`${cpus} CPUs`, (host) => host.cpus >= cpus],
-    // One of etcd's small machines has 7.5 GB, and the kernel keeps a part.
+    // Accept 85 %: one of etcd's example machines has 7.5 GB instead of 8, and the kernel reserves some memory.
     [`${memoryGiB} GiB of memory`, (host) => host.memoryBytes >= 0.85 * memoryGiB * 2 ** 30],
     [`${iops} sequential IOPS`, (host) => (host.disk?.sequentialIops ?? iops) >= iops],
   ]

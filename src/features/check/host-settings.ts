@@ -11,6 +11,7 @@ import type { Session } from '#session/session.ts'
 export async function checkHostSettings({ cluster, connections, signal }: Session): Promise<Problem[]> {
   const options = { what: 'read the settings of updates and logs', signal, timeoutMs: 60_000 }
   const problems = cluster.nodes.map(async ({ name }) => {
+    // The argument is the root directory under which the script reads, and is empty for /.
     const result = await runScript(hostOf(connections, name), { text, args: [''] }, options)
     return hostSettingProblems(name, result, cluster.nodes.length)
   })
@@ -21,7 +22,7 @@ export function hostSettingProblems(host: NodeName, { code, stdout, stderr }: Sc
   if (code !== 0)
     return [warningOn(host, { message: 'its settings of updates and logs could not be read', answered: stderr })]
   const lines = stdout.split('\n')
-  // A lock would not help a single member.
+  // With a single member, coordinating the reboots would not help.
   const rebooting = updaters(host).filter(({ program }) => nodes > 1 && lines.includes(`reboots ${program}`))
   return [
     ...rebooting.map(({ program, turnOff, rolling }) =>

@@ -3,7 +3,7 @@ import { table } from '#ui/table.ts'
 import { adviceLines, cleanLine, wrap } from '#ui/text.ts'
 import { bytesText } from '#ui/units.ts'
 import type { CheckJson, Finding, HostCheck } from './model.ts'
-import { isComplete } from './verdict.ts'
+import { isCheckComplete } from './verdict.ts'
 
 export function checkText(result: CheckJson, { colors, columns }: { colors: Colors; columns: number }): string {
   const { hosts, recommended, load } = result
@@ -19,7 +19,7 @@ export function checkText(result: CheckJson, { colors, columns }: { colors: Colo
       marked(mark, host === null ? message : `${host}: ${message}`),
       ...adviceLines(next).map((line) => `  ${colors.dim(line)}`),
     ])
-  const passed = isComplete(result) ? colors.green('✔') : colors.yellow('!')
+  const passed = isCheckComplete(result) ? colors.green('✔') : colors.yellow('!')
   return [
     marked(result.suits ? passed : colors.red('✖'), result.verdict),
     tableOf(['FSYNC P99', 'COMMIT P99', 'IOPS', 'FSYNCS', 'MEASURED WITH'], diskCells),

@@ -2,11 +2,11 @@ import { warningOf } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { quotaOf } from '#etcd/quota.ts'
-import { timingOf } from '#etcd/settings/setting-rules.ts'
+import { timingOf } from '#etcd/releases/setting-rules.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { offsetsOf } from '#observe/clock-offsets.ts'
 import type { Hardware } from '#observe/disk/hardware.ts'
-import { countOf, limitsMs, p99Ms, slowOperations } from '#observe/disk/latency.ts'
+import { histogramCount, limitsMs, p99Ms, slowOperations } from '#observe/disk/latency.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { clockProblems } from '#preflight/clocks.ts'
 import { spaceProblems } from '#preflight/disk-space.ts'
@@ -17,11 +17,13 @@ import { hardwareClass } from './hardware-class.ts'
 import type { CheckJson, DiskCheck, Finding, HostCheck, LoadResult } from './model.ts'
 import { timingFor } from './timing.ts'
 
+/** All that `check` has measured. For a disk that could not be measured, `disks` has the reason, `why`. */
 export interface Measured {
   cluster: Cluster
   observed: ObservedState
   hosts: readonly MeasuredHost[]
   disks: ReadonlyMap<NodeName, DiskMeasured>
+  /** The result of `etcdctl check perf`. Null without `--load`. */
   load: LoadResult | null
   /** Warnings that do not come from the measurements. */
   advice?: readonly Problem[]
@@ -33,32 +35,35 @@ interface MeasuredHost {
   roundTripsMs: HostCheck['roundTripsMs']
 }
 
+/** Judges the measurements of `check`: whether the hosts suit etcd, and for which size of cluster. */
 export function verdictOf(measured: Measured): CheckJson {
   const { cluster, observed, load } = measured
   const hosts = measured.hosts.map((host) => hostCheck(measured, host))
   const roundTrips = hosts.flatMap(({ roundTripsMs }) => Object.values(roundTripsMs))
-  const longestMs = Math.max(0, ...roundTrips.filter((ms) => ms !== null))
+  const longestRoundTripMs = Math.max(0, ...roundTrips.filter((ms) => ms !== null))
   const causes = Object.entries({
     'a slow disk': measured.hosts.flatMap((host) => slowDisks(measured, host)),
-    'an unfit or full file system': measured.hosts.flatMap((host) => fileSystems(measured, host)),
+    'an unfit or full file system': measured.hosts.flatMap((host) => fileSystemFindings(measured, host)),
     'unreachable peers': measured.hosts.flatMap(unreachedPeers),
-    'an election timeout that is too short for the network': shortTimeout(cluster, longestMs),
+    'an election timeout that is too short for the network': shortTimeout(cluster, longestRoundTripMs),
     'a failed performance check': failedLoad(load),
   }).filter(([, findings]) => findings.length > 0)
   const { name, text } = hardwareClass(hosts)
-  const proviso = isComplete({ hosts }) ? 'These' : 'Not every disk was measured. If their disks are fast enough, these'
+  const verdictOpening = isCheckComplete({ hosts })
+    ? 'These'
+    : 'Not every disk was measured. If their disks are fast enough, these'
   return {
     v: 1,
     type: 'check',
     cluster: cluster.name,
     verdict:
       causes.length === 0
-        ? `${proviso} hosts suit etcd ${text}.`
+        ? `${verdictOpening} hosts suit etcd ${text}.`
         : `These hosts do not suit etcd: ${causes.map(causeText).join('; ')}.`,
     suits: causes.length === 0,
     hardwareClass: name,
     hosts,
-    recommended: roundTrips.includes(null) ? null : timingFor(longestMs),
+    recommended: roundTrips.includes(null) ? null : timingFor(longestRoundTripMs),
     load,
     problems: causes.flatMap(([, findings]) => findings),
     warnings: [
@@ -70,7 +75,8 @@ export function verdictOf(measured: Measured): CheckJson {
   }
 }
 
-export function isComplete({ hosts }: Pick<CheckJson, 'hosts'>): boolean {
+/** Whether every disk was measured. */
+export function isCheckComplete({ hosts }: Pick<CheckJson, 'hosts'>): boolean {
   return hosts.every(({ disk }) => disk !== null)
 }
 
@@ -93,22 +99,23 @@ function diskCheck(disk: DiskMeasured | undefined): DiskCheck | null {
   const { fsync, commit } = disk.histograms
   return {
     source: disk.source,
-    fsyncs: countOf(fsync),
+    fsyncs: histogramCount(fsync),
     fsyncP99Ms: p99Ms(fsync) ?? null,
     commitP99Ms: p99Ms(commit) ?? null,
-    sequentialIops: fsync.sumMs > 0 ? Math.round((1000 * countOf(fsync)) / fsync.sumMs) : null,
+    sequentialIops: fsync.sumMs > 0 ? Math.round((1000 * histogramCount(fsync)) / fsync.sumMs) : null,
   }
 }
 
 function slowDisks({ disks }: Measured, { node: { name: host }, hardware }: MeasuredHost): Finding[] {
   const disk = disks.get(host)
   if (disk === undefined || 'why' in disk) return []
-  const found = slowDisk(disk.histograms, hardware)
-  if (found !== undefined) return [{ host, ...found }]
-  if (countOf(disk.histograms.fsync) > 0) return []
+  const slowness = slowDisk(disk.histograms, hardware)
+  if (slowness !== undefined) return [{ host, ...slowness }]
+  if (histogramCount(disk.histograms.fsync) > 0) return []
   return [{ host, message: 'its disk has not finished a single write', next: ['look for errors of the device: dmesg'] }]
 }
 
+/** Warns if a disk was not measured, or exceeds a limit with too few slow writes to call it slow. */
 function uncertainDisk([host, disk]: [NodeName, DiskMeasured]): Finding[] {
   if ('why' in disk) return [{ host, message: `its disk was not measured: ${disk.why}`, next: disk.next }]
   const { fsync, commit } = disk.histograms
@@ -123,9 +130,10 @@ function uncertainDisk([host, disk]: [NodeName, DiskMeasured]): Finding[] {
   ]
 }
 
-function fileSystems({ cluster, observed }: Measured, { node }: MeasuredHost): Finding[] {
-  const on = reached(observed, node.name)
-  return on === undefined ? [] : spaceProblems(cluster, node, on, { hasQuorum: false }).map(findingOf)
+function fileSystemFindings({ cluster, observed }: Measured, { node }: MeasuredHost): Finding[] {
+  const hostState = reached(observed, node.name)
+  // `hasQuorum: false` only shortens the advice, which would otherwise suggest deleting old copies of the data.
+  return hostState === undefined ? [] : spaceProblems(cluster, node, hostState, { hasQuorum: false }).map(findingOf)
 }
 
 function unreachedPeers({ node, roundTripsMs }: MeasuredHost): Finding[] {

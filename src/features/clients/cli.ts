@@ -9,7 +9,7 @@ export function addEndpoints(root: Command, end: (code: ExitCode) => void): void
   const endpoints = declareCommand(root, 'endpoints', {
     kind: 'reads',
     needs: 'the inventory',
-    listed: { group: 'Operate', place: 100, summary: 'print the client URLs, or the settings of a client program' },
+    listed: { group: 'Operate', position: 100, summary: 'print the client URLs, or the settings of a client program' },
   })
   withInventoryOptions(endpoints, [
     'endpoints',
@@ -37,6 +37,6 @@ export function addEndpoints(root: Command, end: (code: ExitCode) => void): void
     .option('--domain <domain>', 'for dns: the domain of the SRV records (default: the only DNS name in tls.sans)')
     .option('--json', 'print one JSON object')
     .action(async (file, options) =>
-      end(await (await import('./endpoints/command.ts')).endpoints(withFile(options, file))),
+      end(await (await import('./endpoints/command.ts')).printEndpoints(withFile(options, file))),
     )
 }

@@ -1,6 +1,7 @@
 import type { Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '#base/errors.ts'
+import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import {
   sshUser,
   sshPort,
@@ -8,27 +9,36 @@ import {
   sshSudo,
   allowOldPassword,
   withInventoryOptions,
-  changing,
+  withChangeOptions,
   withFile,
   withHostOptions,
   sharedState,
 } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 
+/**
+ * Adds the commands that create, change, stop and remove a cluster. The lists of strings are the examples in the help,
+ * and `listed` is a command's place there. `CommandTraits` explains the other keys; in short:
+ * - `kind`: a command that `repairs` goes on despite a failing backup, and despite a changed SSH host key unless it has
+ *   `stopsAtWrongKey`.
+ * - `inventory`: the command applies the local inventory, or previews that.
+ * - `sharedState`: when it checks the copy of `pki/` that administrators share through the hosts: together with its
+ *   first reading of the hosts (`with the first probe`), or before anything else (`proven first`).
+ */
 export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   const init = declareCommand(root, 'init', {
     kind: 'reads',
-    listed: { group: 'Start', place: 10, summary: 'create an inventory, and test its hosts' },
+    listed: { group: 'Start', position: 10, summary: 'create an inventory, and test its hosts' },
   })
   withHostOptions(init, [
     'init',
-    "init --cluster prod --etcd 3.6.18 --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --ssh-user deploy",
-    'init dr.ts --cluster dr --etcd 3.6.18 --nodes db1=10.1.0.1 --ssh-user root --tls off --no-try',
+    `init --cluster prod --etcd ${recommendedRelease} --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --ssh-user deploy`,
+    `init dr.ts --cluster dr --etcd ${recommendedRelease} --nodes db1=10.1.0.1 --ssh-user root --tls off --no-try`,
   ])
     .description('create an inventory: ask for all values without a flag, and test the hosts; never overwrites a file')
     .argument('[file]', 'file to create (default: inventory.ts)')
     .option('--cluster <name>', 'name of the cluster')
-    .option('--etcd <version>', 'full version of etcd, such as 3.6.18')
+    .option('--etcd <version>', `full version of etcd, such as ${recommendedRelease}`)
     .option('--nodes <list>', 'addresses, or NAME=ADDRESS, separated by spaces or commas')
     .option('--ssh-user <name>', sshUser)
     .option('--ssh-port <number>', sshPort)
@@ -46,9 +56,9 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     inventory: 'applies',
     warnsOfInventory: true,
     sharedState: 'with the first probe',
-    listed: { group: 'Start', place: 50, summary: 'create the cluster, or change it to match the inventory' },
+    listed: { group: 'Start', position: 50, summary: 'create the cluster, or change it to match the inventory' },
   })
-  changing(up, ['up', 'up inventory.ts', 'up --yes --json'])
+  withChangeOptions(up, ['up', 'up inventory.ts', 'up --yes --json'])
     .description('create the cluster, or change it to match the inventory')
     .argument('[inventory]', 'inventory file')
     .option('--allow-old-password', allowOldPassword)
@@ -59,7 +69,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     inventory: 'previews',
     warnsOfInventory: true,
     sharedState: 'with the first probe',
-    listed: { group: 'Start', place: 40, summary: 'show the changes that up would make' },
+    listed: { group: 'Start', position: 40, summary: 'show the changes that up would make' },
   })
   withHostOptions(plan, ['plan', 'plan inventory.ts --detailed-exitcode'])
     .description('show the changes that up would make, with diffs')
@@ -70,9 +80,9 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
 
   const restart = declareCommand(root, 'restart', {
     kind: 'repairs',
-    listed: { group: 'Operate', place: 180, summary: 'restart the members one at a time' },
+    listed: { group: 'Operate', position: 180, summary: 'restart the members one at a time' },
   })
-  changing(restart, ['restart', 'restart inventory.ts --on node2'])
+  withChangeOptions(restart, ['restart', 'restart inventory.ts --on node2'])
     .description('restart the members one at a time, the leader last')
     .argument('[inventory]', 'inventory file')
     .action(async (file, options) => end(await (await import('./restart.ts')).restart(withFile(options, file))))
@@ -80,16 +90,16 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   const stop = declareCommand(root, 'stop', {
     kind: 'repairs',
     stopsAtWrongKey: true,
-    listed: { group: 'Operate', place: 190, summary: 'stop the cluster, or some members' },
+    listed: { group: 'Operate', position: 190, summary: 'stop the cluster, or some members' },
   })
-  changing(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
+  withChangeOptions(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
     .description('stop the cluster, or with --on some members; they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
     .action(async (file, options) => end(await (await import('./stop.ts')).stop(withFile(options, file))))
 
   const start = declareCommand(root, 'start', {
     kind: 'repairs',
-    listed: { group: 'Operate', place: 200, summary: 'start all stopped members' },
+    listed: { group: 'Operate', position: 200, summary: 'start all stopped members' },
   })
   withHostOptions(start, ['start', 'start inventory.ts', 'start --on node1,node2'])
     .description('start all stopped members at once, and wait until they are healthy')
@@ -98,12 +108,12 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
       '--on <nodes>',
       'start only these nodes (names, separated by commas); the other hosts count only for the quorum',
     )
-    .action(async (file, options) => end(await (await import('./start.ts')).start(withFile(options, file))))
+    .action(async (file, options) => end(await (await import('./start.ts')).startCluster(withFile(options, file))))
 
   const down = declareCommand(root, 'down', {
     kind: 'changes',
     sharedState: 'proven first',
-    listed: { group: 'Operate', place: 210, summary: 'remove the cluster from its hosts, and keep its data' },
+    listed: { group: 'Operate', position: 210, summary: 'remove the cluster from its hosts, and keep its data' },
   })
   withHostOptions(down, ['down', 'down inventory.ts --yes', 'down --without node3'])
     .description('remove the cluster from its hosts; its data is renamed, not deleted')
@@ -121,9 +131,9 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   const run = declareCommand(root, 'run', {
     kind: 'changes',
     showsDiffs: true,
-    listed: { group: 'Operate', place: 170, summary: 'run your own playbook' },
+    listed: { group: 'Operate', position: 170, summary: 'run your own playbook' },
   })
-  changing(run, ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
+  withChangeOptions(run, ['run ./chrony.ts', 'run ./chrony.ts prod.ts --dry-run', 'run ./mine.ts --on node2'])
     .description(
       'run your own playbook, with the lock and quorum check of all commands, until no step finds a difference',
     )
@@ -137,7 +147,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   const inventory = declareCommand(root, 'inventory', {
     kind: 'reads',
     needs: 'the inventory',
-    listed: { group: 'Reference', place: 10, summary: 'show the effective inventory, with all defaults' },
+    listed: { group: 'Reference', position: 10, summary: 'show the effective inventory, with all defaults' },
   })
   withInventoryOptions(inventory, ['inventory', 'inventory prod.ts --json'])
     .description('show the effective inventory, with all defaults and the origin of each value')

@@ -3,5 +3,8 @@ import { addCluster } from './cli.ts'
 
 export const cluster: Feature = {
   commands: [addCluster],
-  status: async () => [(await import('./protections/status.ts')).turnedOffSection],
+  status: async () => [
+    (await import('./protections/status.ts')).turnedOffSection,
+    (await import('./secret-files/protect.ts')).secretFilesSection,
+  ],
 }

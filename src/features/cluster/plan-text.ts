@@ -4,6 +4,7 @@ import { diffPrinter } from '#ui/diff.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
 
+/** A batch of changes that are applied at the same time. */
 type PlannedWave = readonly PlannedChange[]
 
 interface PlannedChange {
@@ -19,10 +20,13 @@ interface PlannedChange {
 export function planText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
   if (waves.length + inPki.length === 0) return `${colors.green('✔')} Nothing to change: the hosts match the inventory.`
   const printDiffs = diffPrinter(colors)
-  const here = inPki.length === 0 ? [] : [colors.bold('On this machine, in pki/'), `  ${inPki.join(', ')}`]
+  const controllerLines = inPki.length === 0 ? [] : [colors.bold('On this machine, in pki/'), `  ${inPki.join(', ')}`]
   const lines = waves.flatMap((wave, index) => [
     colors.bold(`Wave ${index + 1}`),
-    ...alike(wave).flatMap((same) => [...heading(same, colors), ...printDiffs(same).map((line) => `    ${line}`)]),
+    ...groupByChange(wave).flatMap((same) => [
+      ...heading(same, colors),
+      ...printDiffs(same).map((line) => `    ${line}`),
+    ]),
   ])
   const restarts = waves.flat().flatMap((change) => change.takesDown ?? [])
   const ending =
@@ -30,10 +34,13 @@ export function planText(inPki: readonly string[], waves: readonly PlannedWave[]
   const changes = waves.flat()
   const hosts = new Set(changes.map(({ host }) => host)).size
   const count = changes.length === 0 ? '' : `${countText(changes.length, 'change')} on ${countText(hosts, 'host')}. `
-  return [...here, ...lines, `${count}${ending}`].join('\n')
+  return [...controllerLines, ...lines, `${count}${ending}`].join('\n')
 }
 
-/** The same without the contents of new files: on empty hosts, they fill hundreds of lines and hide the steps. */
+/**
+ * Like `planText`, but without the contents of new files: on empty hosts, they fill hundreds of lines and hide the
+ * steps.
+ */
 export function briefPlanText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
   const brief = waves.map((wave) => wave.map((change) => ({ ...change, diff: withoutNewFiles(change.diff) })))
   const hidesFiles = waves.flat().some(({ diff = '' }) => diff !== (withoutNewFiles(diff) ?? ''))
@@ -42,7 +49,7 @@ export function briefPlanText(inPki: readonly string[], waves: readonly PlannedW
 }
 
 /** Groups the hosts that get the same change. */
-function alike(wave: PlannedWave): PlannedChange[][] {
+function groupByChange(wave: PlannedWave): PlannedChange[][] {
   const groups = Map.groupBy(wave, ({ what, why, takesDown }) => JSON.stringify([what, why, takesDown]))
   return [...groups.values()]
 }

@@ -4,10 +4,11 @@ import type { Stage, Provider } from '#engine/playbook.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { contextOf, type Session } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { planJson, planText, type PlanJson } from './plan-text.ts'
 
+/** Reads the hosts, runs the checks, and returns the changes that the stages would make, without applying any. */
 export async function planWaves<W, S, T>(
   session: Session,
   provider: Provider<W, S, T>,
@@ -34,6 +35,6 @@ export async function answerPlan<S>(
 ): Promise<void> {
   const json: PlanJson = { ...planJson(cluster.name, inPki, waves), ...(notChecked.length > 0 && { notChecked }) }
   if (options.json === true) return answer(`${jsonText(json)}\n`)
-  answer(`${textOf(inPki, waves, await colorsOf('stdout'))}\n`)
+  answer(`${textOf(inPki, waves, await loadColorsFor('stdout'))}\n`)
   for (const what of notChecked) answer(`Not checked: ${what}.\n`)
 }

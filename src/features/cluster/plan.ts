@@ -12,13 +12,14 @@ import { answerPlan, planWaves } from './plan-waves.ts'
 
 export function plan(options: ChangeOptions & { detailedExitcode?: true }): Promise<ExitCode> {
   return withSession({ command: 'plan' }, options, async (session) => {
-    const provider = await openProvider(session, { narrowable: 'up', renewsOld: true })
+    const provider = await openProvider(session, { commandWithOn: 'up', renewsOld: true })
     const { default: playbook, followUps } = await import('../../../playbooks/up.ts')
     const { observed, waves } = await planWaves(session, provider, playbook.stages)
     const after = waves.flat().reduce((state, change) => change.predict(state), observed)
     refuse(session, memberRemarks(session.cluster, observed, after))
     refuse(session, await checkBackupSpace(session))
-    const isUnsure = !provider.hasBinaries() && reachedHosts(observed).some(([, on]) => on.process !== undefined)
+    const isUnsure =
+      !provider.hasBinaries() && reachedHosts(observed).some(([, hostState]) => hostState.process !== undefined)
     const notChecked = isUnsure
       ? [
           `the binaries, as etcd ${session.cluster.version} is not in the cache of this controller; if they differ from their source, up replaces them and restarts the members`,

@@ -31,12 +31,15 @@ async function clientCertificates({ cluster, state }: Session): Promise<string[]
   const store = await state.openPki()
   if (store === undefined) return []
   return names.flatMap((name) => {
+    // `pki/` was lost and rebuilt from the hosts, without its revocations. Such a client gets no certificate
+    // automatically.
     if (store.withheld.includes(name))
       return [
         `client certificate ${name}: withheld, as the lost pki/ may have revoked it; to issue one: ${suggest`certs issue ${name}`}`,
       ]
     if (isClientRevoked(store, { name, kind: 'client' }))
       return [`client certificate ${name}: revoked; issue a new one with: ${suggest`certs issue ${name}`}`]
+    // With a delivery, etcd-deploy itself copies the files to the client's machines.
     if (cluster.deliveries?.some(({ client }) => client === name) === true) return []
     const leaf = store.leaf(name, 'client')
     return leaf === undefined

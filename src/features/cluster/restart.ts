@@ -16,10 +16,11 @@ export function restart(options: ChangeOptions): Promise<ExitCode> {
       runStages(session, playbook(sinceMs).stages, options, {
         ...change,
         scope: presentFiles,
-        isCertain: true,
-        narrowable: 'restart',
+        locksAtOnce: true,
+        commandWithOn: 'restart',
       })
-    // Operations are rare, so the hosts are read for `admit` only after a refusal.
+    // If an unfinished operation refuses the restart, a restart with `--on` may still be allowed. Deciding that needs
+    // another reading of the hosts, so it is only done after the refusal.
     await run({}).catch(async (error: unknown) => {
       if (!isUnfinished(error) || session.on === undefined) throw error
       const request = { command: 'restart', on: session.on } as const

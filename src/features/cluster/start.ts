@@ -6,7 +6,7 @@ import { isAtQuota } from '#etcd/quota.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
-import { quotaNow, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
+import { currentQuota, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
 import { hasQuorum, isHealthy, memberList } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { newNodes } from '#observe/new-nodes.ts'
@@ -16,10 +16,10 @@ import { notAMember } from '#preflight/members/membership.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
 import { operationNodes } from '#preflight/typed-operation.ts'
-import { unreachable } from '#session/connect.ts'
+import { unreachableNames } from '#session/connect.ts'
 import { besideOperation } from '#session/operation/beside.ts'
 import { recordedMovingHosts } from '#session/operation/record.ts'
-import { waysOutNow } from '#session/operation/ways-out.ts'
+import { readCommandsToEnd } from '#session/operation/ways-out.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { warnOfAlarms } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -28,30 +28,39 @@ import { presentFiles } from '#session/stages/scope.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 
 /** Starts all stopped members at once with their current files, or with `--on` only some of them. */
-export function start(options: ChangeOptions): Promise<ExitCode> {
-  const work = async (listed: Session): Promise<ExitCode> => {
-    // Members that another tool runs count for the quorum.
-    const { observed, cluster: withFound } = await observeMembers(listed)
-    const whole = { ...listed, cluster: withFound }
-    const { unfinished, change } = await besideOperation(whole, { command: 'start', on: whole.on }, observed)
-    const ofOperation = operationNodes(unfinished)
-    const session = withoutNewNodes(whole, observed, [...ofOperation, ...(whole.on ?? [])])
-    const { cluster, emit, connections } = session
-    const names = cluster.nodes.flatMap(({ name, found }) =>
-      found !== undefined || (ofOperation.includes(name) && session.on?.has(name) !== true) ? [] : name,
+export function startCluster(options: ChangeOptions): Promise<ExitCode> {
+  const work = async (opened: Session): Promise<ExitCode> => {
+    // The cluster may have members that another tool runs. Add them, as they count for the quorum.
+    const { observed, cluster: withUnmanaged } = await observeMembers(opened)
+    const fullSession = { ...opened, cluster: withUnmanaged }
+    // An operation, such as `member replace`, may be unfinished. `change` lets the checks accept what it has left.
+    const { unfinished, change } = await besideOperation(
+      fullSession,
+      { command: 'start', on: fullSession.on },
+      observed,
     )
-    const { targets, notInstalled } = startTargets(names, session.on, observed)
+    const nodesOfOperation = operationNodes(unfinished)
+    // Nodes of the inventory that are no members yet must not block the start. Drop them, unless the operation or
+    // `--on` names them.
+    const session = withoutNewNodes(fullSession, observed, [...nodesOfOperation, ...(fullSession.on ?? [])])
+    const { cluster, emit, connections } = session
+    // Skip members that another tool runs (`found`), and the operation's nodes unless `--on` names them.
+    const candidates = cluster.nodes.flatMap(({ name, found }) =>
+      found !== undefined || (nodesOfOperation.includes(name) && session.on?.has(name) !== true) ? [] : name,
+    )
+    const { targets, notInstalled } = startTargets(candidates, session.on, observed)
     if (targets.size === 0) refuse(session, notStartable(session, notInstalled, observed))
     refuse(session, checkStartQuorum(await withoutUnrecorded(session, observed), observed, targets))
-    const awaited = await withoutCutOff(session, targets, observed)
+    const awaited = await membersToAwait(session, targets, observed)
     const { default: playbook } = await import('../../../playbooks/start.ts')
     const { observed: after } = await runStages({ ...session, on: awaited }, playbook.stages, options, {
       ...change,
+      // Start the members with the files that they have, and only warn of unreachable hosts.
       scope: presentFiles,
       withoutUnreachable: true,
     })
-    const absent = unreachable(connections).filter((name) => targets.has(name))
-    const notServing = [...targets].filter((name) => !absent.includes(name) && !isHealthy(reached(after, name)))
+    const unreachable = unreachableNames(connections).filter((name) => targets.has(name))
+    const notServing = [...targets].filter((name) => !unreachable.includes(name) && !isHealthy(reached(after, name)))
     for (const host of notServing.filter((name) => !awaited.has(name)))
       emit({
         type: 'warning',
@@ -60,52 +69,61 @@ export function start(options: ChangeOptions): Promise<ExitCode> {
         message: 'the member runs, but does not serve, as it does not reach all of its peers',
         next: [linkAdvice()],
       })
-    const unhealthy = notServing.find((name) => awaited.has(name))
-    if (unhealthy !== undefined)
+    const failedMember = notServing.find((name) => awaited.has(name))
+    if (failedMember !== undefined)
       throw new DeployError({
-        message: `${unhealthy} runs, but is not healthy`,
-        host: unhealthy,
-        next: [`see the cause with: ${suggest`status`}`, `then restart it: ${suggest`restart --on ${unhealthy}`}`],
+        message: `${failedMember} runs, but is not healthy`,
+        host: failedMember,
+        next: [`see the cause with: ${suggest`status`}`, `then restart it: ${suggest`restart --on ${failedMember}`}`],
       })
     failIfFull(cluster, observed, after)
+    // Without a quorum before the start, an alarm that seems new may just have been unreadable.
     if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
     warnOfAlarms(session, after)
     if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
-    const [own] = ofOperation
-    if (unfinished !== undefined && own !== undefined && reached(after, own)?.process === undefined)
+    const [operationHost] = nodesOfOperation
+    if (unfinished !== undefined && operationHost !== undefined && reached(after, operationHost)?.process === undefined)
       emit({
         type: 'warning',
-        host: own,
+        host: operationHost,
         message: `this member was not started, as ${unfinished.name} is unfinished`,
-        next: await waysOutNow(whole, unfinished, after),
+        next: await readCommandsToEnd(fullSession, unfinished, after),
       })
-    // A stopped cluster has no member list, so only now are its new nodes known.
+    // A stopped cluster has no member list, so nodes that are no members yet can only be reported after the start.
     refuse(session, notStartable(session, notInstalled, after))
-    if (absent.length === 0) return exitCode.done
+    if (unreachable.length === 0) return exitCode.done
     throw new DeployError({
-      message: `could not reach ${absent.join(', ')}; the other members are healthy`,
+      message: `could not reach ${unreachable.join(', ')}; the other members are healthy`,
       next: `once they answer, run ${suggest`start`} again`,
     })
   }
+  // After an unfinished `change-ip`, a host may have its old or its new address, so `reachAlso` supplies both.
   return withSession({ command: 'start', reachAlso: recordedMovingHosts }, options, work)
 }
 
-/** A member that runs, but cannot reach a peer, may never become healthy. Beside a stopped one, it is not waited for. */
-async function withoutCutOff(
+/**
+ * Returns the members to wait for. If the run starts a stopped member, it does not wait for one that already runs but
+ * cannot reach a peer, as that one may never become healthy.
+ */
+async function membersToAwait(
   session: Session,
   targets: ReadonlySet<NodeName>,
   observed: ObservedState,
 ): Promise<ReadonlySet<NodeName>> {
-  const hosts = reachedHosts(observed).filter(([name, on]) => targets.has(name) && !isHealthy(on))
-  const waiting = hosts.filter(([, on]) => on.unit.active === 'active').map(([name]) => name)
-  if (waiting.length === 0 || waiting.length === hosts.length) return targets
-  const linked = await withPeerPorts(session, observed)
+  const unhealthy = reachedHosts(observed).filter(([name, hostState]) => targets.has(name) && !isHealthy(hostState))
+  const runningUnhealthy = unhealthy.filter(([, hostState]) => hostState.unit.active === 'active').map(([name]) => name)
+  if (runningUnhealthy.length === 0 || runningUnhealthy.length === unhealthy.length) return targets
+  const withPortTests = await withPeerPorts(session, observed)
+  // A refused connection only means that the peer is stopped, which this run may fix.
   const missesPeer = (name: NodeName): boolean =>
-    [...(reached(linked, name)?.peerPorts?.values() ?? [])].some((port) => port !== 'open' && port !== 'refused')
-  return new Set([...targets].filter((name) => !waiting.includes(name) || !missesPeer(name)))
+    [...(reached(withPortTests, name)?.peerPorts?.values() ?? [])].some((port) => port !== 'open' && port !== 'refused')
+  return new Set([...targets].filter((name) => !runningUnhealthy.includes(name) || !missesPeer(name)))
 }
 
-/** A new node is no failure, unless `--on` names it. */
+/**
+ * Explains why nodes without etcd cannot be started. A node that is no member yet is only a warning, except with
+ * `--on`.
+ */
 function notStartable({ cluster, on }: Session, names: readonly NodeName[], observed: ObservedState): Problem[] {
   const toAdd = newNodes(cluster, observed).flatMap(({ name }) => (names.includes(name) ? name : []))
   return [
@@ -116,7 +134,10 @@ function notStartable({ cluster, on }: Session, names: readonly NodeName[], obse
   ]
 }
 
-/** Without a member list, every node counts as a voter. This leaves out hosts without etcd that `pki/` does not list. */
+/**
+ * Leaves out the nodes that have no etcd installed and are no members according to `pki/`. Without etcd's member list,
+ * they would count as voters.
+ */
 async function withoutUnrecorded({ cluster, state }: Session, observed: ObservedState): Promise<Cluster> {
   if (memberList(observed) !== undefined) return cluster
   const recorded = (await state.openPki().catch(() => undefined))?.records.formed?.members ?? cluster.nodes
@@ -132,23 +153,24 @@ async function withoutUnrecorded({ cluster, state }: Session, observed: Observed
 /** The members to start, and those for which `up` must first install etcd again, because `start` writes no files. */
 export function startTargets(
   names: readonly NodeName[],
-  on: ReadonlySet<NodeName> | undefined,
+  selectedNodes: ReadonlySet<NodeName> | undefined,
   observed: ObservedState,
 ): { targets: ReadonlySet<NodeName>; notInstalled: readonly NodeName[] } {
-  const asked = names.filter((name) => on?.has(name) !== false)
+  const asked = names.filter((name) => selectedNodes?.has(name) !== false)
   const notInstalled = asked.filter((name) => reached(observed, name)?.unit.loaded === false)
-  // Without etcd on any host, there is probably no cluster yet, which the run reports
-  if (on === undefined && notInstalled.length === asked.length) return { targets: new Set(asked), notInstalled: [] }
+  // If no host has etcd, there is probably no cluster yet. Keep all targets, so that the run reports that.
+  if (selectedNodes === undefined && notInstalled.length === asked.length)
+    return { targets: new Set(asked), notInstalled: [] }
   return { targets: new Set(asked.filter((name) => !notInstalled.includes(name))), notInstalled }
 }
 
 /**
- * Throws if a started member's database is at the quota. A member that has missed the last `space --reclaim` is started
- * regardless if the quorum needs it.
+ * Throws if a started member's database is at the quota, where it stops all writes. That can happen to a member that
+ * was down during the last `space --reclaim`: if the quorum needs it, it is started all the same.
  */
 export function failIfFull(cluster: Cluster, before: ObservedState, after: ObservedState): void {
-  const full = reachedHosts(after).flatMap(([name, on]) => {
-    const isFull = isAtQuota(on.etcd?.status?.dbSizeBytes ?? 0, quotaNow(cluster, on) ?? Infinity)
+  const full = reachedHosts(after).flatMap(([name, hostState]) => {
+    const isFull = isAtQuota(hostState.etcd?.status?.dbSizeBytes ?? 0, currentQuota(cluster, hostState) ?? Infinity)
     return isFull && wouldRaiseAlarm(cluster, name, before) ? [name] : []
   })
   if (full.length === 0) return

@@ -1,4 +1,4 @@
-import { DeployError, exitCode, refusedError, type ExitCode } from '#base/errors.ts'
+import { DeployError, exitCode, refusedError, withFacts, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
@@ -10,48 +10,55 @@ import { identityProblems, targetProblems } from '#observe/identity.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
-import { withAllSides } from '#observe/sides.ts'
+import { withAllPartitions } from '#observe/partitions.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { linkAdvice } from '#preflight/link-advice.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '#preflight/members/unlisted.ts'
 import { checkRejoin } from '#preflight/quorum/rejoin.ts'
-import { checkStopWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { refusalsOfFullStop } from '#preflight/quorum/stop-checks.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
-import { unreachable } from '#session/connect.ts'
+import { unreachableNames } from '#session/connect.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
 import { hostsProvider, otherOperation, unreachableHosts, type HostsProvider } from '#session/stages/hosts-provider.ts'
 import { arithmeticOfAll, arithmeticWithout, runs } from '#steps/stop.ts'
 
+/**
+ * Stops all members, or those of `--on`. Asks first if the cluster would stop serving, unless `--allow-downtime` is
+ * set.
+ */
 export function stop(options: ChangeOptions): Promise<ExitCode> {
   return withSession({ command: 'stop' }, options, async (session) => {
     const { cluster, on, emit, connections } = session
     const targets = on ?? new Set(cluster.nodes.map(({ name }) => name))
     const observed = await observeAfterElection(session)
+    // Members that etcd has and the inventory lacks. This command cannot stop them.
     const unlisted = unlistedMembers(cluster, observed)
-    const whole = targets.size === cluster.nodes.length && unlisted.length === 0
+    const stopsAllMembers = targets.size === cluster.nodes.length && unlisted.length === 0
     if (options.allowDowntime !== true) {
-      const linked = await withPeerPorts(session, observed)
-      if (await confirmStranded(session, targets, linked)) options.allowDowntime = true
-      if (whole) await confirmFullStop(session, observed)
-      else await confirmPartialStop(session, targets, { observed: linked, unlisted })
+      // Test which members reach each other, as only those can form a quorum.
+      const withLinks = await withPeerPorts(session, observed)
+      if (await confirmCannotRejoin(session, targets, withLinks)) options.allowDowntime = true
+      if (stopsAllMembers) await confirmFullStop(session, withLinks)
+      else await confirmPartialStop(session, targets, { observed: withLinks, unlisted })
     }
     const { default: playbook } = await import('../../../playbooks/stop.ts')
     const provider = stopProvider(cluster, targets, await session.state.record.read())
-    // A stopped member must not appear as restarted in the summary.
+    // The run notes each member that it takes down in `restarted`. Give it a separate set, so that the summary does not
+    // report these members as restarted.
     const stopping = { ...session, on: targets, restarted: new Set<string>() }
-    await applyStages(stopping, { stages: playbook({ whole }).stages, provider }, options)
+    await applyStages(stopping, { stages: playbook({ whole: stopsAllMembers }).stages, provider }, options)
     if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
-    const absent = unreachable(connections).filter((name) => targets.has(name))
-    const stopped = [...targets].filter((name) => !absent.includes(name)).join(', ')
+    const unreachableTargets = unreachableNames(connections).filter((name) => targets.has(name))
+    const stopped = [...targets].filter((name) => !unreachableTargets.includes(name)).join(', ')
     const until = `stopped until ${suggest`start`}, ${suggest`up`} or the next boot`
     emit({ type: 'note', message: `${stopped}: ${session.changed.size === 0 ? 'already stopped' : until}` })
-    if (absent.length === 0) return exitCode.done
+    if (unreachableTargets.length === 0) return exitCode.done
     throw new DeployError({
-      message: `could not reach ${absent.join(', ')}: members may still run there`,
+      message: `could not reach ${unreachableTargets.join(', ')}: members may still run there`,
       next: `once they answer, run ${suggest`stop`} again`,
     })
   })
@@ -66,25 +73,26 @@ async function confirmPartialStop(
   const { cluster, ask, on } = session
   refuse(session, checkTargets(cluster, observed, targets), 'nothing was stopped')
   const names = [...targets].join(', ')
-  // Members that were restored by hand may be the only ones that serve.
-  const arithmetic = arithmeticWithout(
+  // The count of votes as text, or undefined if the quorum survives the stop. If there is no quorum now, also count
+  // hosts that form a cluster of their own: members that were restored by hand may be the only ones that serve.
+  const quorumLossText = arithmeticWithout(
     cluster,
-    hasQuorum(cluster, observed) ? observed : withAllSides(observed),
+    hasQuorum(cluster, observed) ? observed : withAllPartitions(observed),
     targets,
   )
-  const incomplete = unlisted.length === 0 ? '' : `the inventory lacks ${unlisted.map(memberText).join(', ')}`
-  const additions = unlisted.flatMap((member) => unlistedAdvice(cluster, observed, member))
-  if (arithmetic !== undefined)
+  const unlistedText = unlisted.length === 0 ? '' : `the inventory lacks ${unlisted.map(memberText).join(', ')}`
+  const unlistedSteps = unlisted.flatMap((member) => unlistedAdvice(cluster, observed, member))
+  if (quorumLossText !== undefined)
     await confirmedOr(
       ask,
-      { question: `${[incomplete, arithmetic].filter(Boolean).join('; ')}. Continue?`, flag: '--allow-downtime' },
+      { question: `${[unlistedText, quorumLossText].filter(Boolean).join('; ')}. Continue?`, flag: '--allow-downtime' },
       refusedError({
         code: 'quorum-at-risk',
-        message: `the cluster would lose its quorum without ${names}${incomplete && `: ${incomplete}`}`,
+        message: `the cluster would lose its quorum without ${names}${unlistedText && `: ${unlistedText}`}`,
         tried: 'count the remaining voters',
-        answered: arithmetic,
+        answered: quorumLossText,
         next: [
-          ...additions,
+          ...unlistedSteps,
           failedLinks(cluster, observed).length > 0 ? linkAdvice() : 'stop fewer members at a time',
           'or accept the downtime with --allow-downtime',
         ],
@@ -93,17 +101,17 @@ async function confirmPartialStop(
   else if (on === undefined && unlisted.length > 0)
     await confirmedOr(
       ask,
-      { question: `${incomplete}: stop only ${names}?`, flag: '--yes' },
+      { question: `${unlistedText}: stop only ${names}?`, flag: '--yes' },
       refusedError({
-        message: `stop would not stop the whole cluster: ${incomplete}`,
+        message: `stop would not stop the whole cluster: ${unlistedText}`,
         tried: "compare etcd's member list with the inventory",
-        next: [...additions, `or stop only ${names}: --yes`],
+        next: [...unlistedSteps, `or stop only ${names}: --yes`],
       }),
     )
 }
 
 /** Asks before the first stop if one of the members could not join again. Returns true if the user has accepted that. */
-async function confirmStranded(
+async function confirmCannotRejoin(
   { cluster, ask }: Session,
   targets: ReadonlySet<NodeName>,
   observed: ObservedState,
@@ -115,9 +123,9 @@ async function confirmStranded(
 
 /** Returns the reasons why the quorum of the remaining members cannot be computed. */
 function checkTargets(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<string>): Problem[] {
-  const mistaken = targetProblems(cluster, observed, targets)
-  if (mistaken.length > 0 || arithmeticWithout(cluster, observed, targets) === undefined) return mistaken
-  // If the inventory confuses members, their health is unknown. With a correct inventory, the quorum may suffice.
+  const addressProblems = targetProblems(cluster, observed, targets)
+  if (addressProblems.length > 0 || arithmeticWithout(cluster, observed, targets) === undefined) return addressProblems
+  // The quorum seems lost. That may only be because the inventory confuses members, whose health is then unknown.
   return identityProblems(cluster, observed)
 }
 
@@ -131,19 +139,24 @@ function warnStillRunning({ cluster, emit }: Session, observed: ObservedState, m
 
 /** Asks before it stops the whole cluster, unless all members are already stopped. */
 async function confirmFullStop({ cluster, ask }: Session, observed: ObservedState): Promise<void> {
-  if (!reachedHosts(observed).some(([, on]) => runs(on))) return
-  const [corrupt] = checkStopWhileCorrupt(observed)
-  if (corrupt !== undefined) {
-    const { error } = corrupt
-    await confirmedOr(ask, { question: `${error.message}. Stop all members?`, flag: '--allow-downtime' }, error)
-    return
+  const running = reachedHosts(observed).flatMap(([host, hostState]) => (runs(hostState) ? host : []))
+  if (running.length === 0) return
+  const refusals = refusalsOfFullStop(cluster, running, observed)
+  for (const { error } of refusals) {
+    const refusal = withFacts(error, { next: [...error.next, 'to stop the whole cluster anyway: --allow-downtime'] })
+    await confirmedOr(ask, { question: `${error.message}. Stop all members?`, flag: '--allow-downtime' }, refusal)
   }
+  // The user has already agreed to the stop in the questions above.
+  if (refusals.length > 0) return
   const question = `stop stops the whole cluster ${cluster.name} (${arithmeticOfAll(cluster, observed)}). Clients cannot read or write until ${suggest`start`}. No data is deleted. Continue?`
   if (await ask.confirm(question, '--yes')) return
   throw notConfirmed()
 }
 
-/** Stops the members `targets`. This needs no certificates, binaries or free disk space. */
+/**
+ * Supplies the checks for stopping `targets`. Unlike those of other commands, they need no certificates, binaries or
+ * free disk space. `recorded` is the controller's record of an unfinished operation.
+ */
 export function stopProvider(
   cluster: Cluster,
   targets: ReadonlySet<NodeName>,
@@ -159,13 +172,14 @@ export function stopProvider(
     check(observed) {
       const reached = reachedHosts(observed)
       const unreachable = unreachableHosts(cluster, observed)
-      const stopped = reached.filter(([host]) => targets.has(host))
+      const reachedTargets = reached.filter(([host]) => targets.has(host))
+      // Hosts that have neither the process nor the data of their member, which etcd lists at another address.
       const vacant = vacantHosts(cluster, observed).filter(({ node }) => targets.has(node.name))
       return [
         ...otherOperation(recorded, observed),
         // Only warns of unreachable hosts, so that the other members can be stopped.
         ...unreachable.map((problem) => (reached.length === 0 ? problem : { ...problem, warning: true as const })),
-        ...stopped.flatMap(([host, on]) => checkForeignTraces(cluster, host, on)),
+        ...reachedTargets.flatMap(([host, hostState]) => checkForeignTraces(cluster, host, hostState)),
         // With a wrong address, SSH may reach the host of another member.
         ...targetProblems(cluster, observed, targets),
         ...vacant.map((host) => vacantHostProblem(cluster, host, stopOthers(host.node.name))),

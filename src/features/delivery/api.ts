@@ -1,4 +1,4 @@
 /** What other features may import from this one. */
-export { deliver, refuseUndeliverable } from './if-needed.ts'
+export { deliver, refuseUndeliverableIfNeeded } from './if-needed.ts'
 export { excusedMachines, type DeliveryOptions } from './options.ts'
 export type { DeliveryStatus } from './status.ts'

@@ -7,10 +7,15 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import type { FilePut } from '#host/host.ts'
 import type { Delivery } from '#inventory/model.ts'
 import { signedBy, type Certificate } from '#pki/certificate.ts'
-import { handoutFiles, newestOf } from '#pki/client-files.ts'
+import { handoutFiles, newestClientLeaf } from '#pki/client-files.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { DeliveredFile, DeliveryReading, ObservedDelivery } from './read.ts'
 
+/**
+ * A delivery copies the certificate files of one client to one of its machines, and may then run the user's command
+ * `reloadWith` there. A marker file on the machine records for which files, and with which command, a reload has last
+ * succeeded.
+ */
 export interface DeliveryChange extends Change<unknown> {
   delivery: Delivery
 }
@@ -22,20 +27,20 @@ export interface DeliveryPlan {
   /** Directories with files that must not be replaced. */
   refused: DeployError[]
   /**
-   * The markers from a release that did not record the command. The current command is recorded without running it, so
-   * that an update of etcd-deploy restarts no program.
+   * Deliveries whose marker file lacks the reload command, because an earlier release of etcd-deploy wrote it. The
+   * `script` records the present command without running it, so that an update of etcd-deploy restarts no program.
    */
   unrecorded: Pick<DeliveryChange, 'delivery' | 'script'>[]
 }
 
-/** A revoked client gets no files until `certs issue` has given it a new certificate. */
+/** Leaves out revoked clients. They get no files until `certs issue` has given them a new certificate. */
 export function notRevoked(deliveries: readonly Delivery[], store: PkiStore | undefined): Delivery[] {
   return deliveries.filter(({ client }) => !store || !isClientRevoked(store, { name: client, kind: 'client' }))
 }
 
 /**
- * Compares the clients' machines with `pki/`. For a plan that is only shown, `reissued` lists the clients that would
- * get a new certificate first.
+ * Compares the files on the clients' machines with the certificates in `store`, and plans the deliveries. In a dry run,
+ * `reissued` lists the clients that would get a new certificate first.
  */
 export function compareDeliveries(
   readings: readonly DeliveryReading[],
@@ -49,16 +54,18 @@ export function compareDeliveries(
       continue
     }
     const foreign = foreignFile(delivery, observed, store)
+    // A certificate that is not issued yet has no files to compare.
     const files = reissued.includes(delivery.client) ? [] : desiredFiles(delivery, store)
     const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, observed, files)
     if (foreign !== undefined) plan.refused.push(foreign)
     else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
     else if (delivery.reloadWith !== undefined && observed.reloadedWith === undefined) {
+      // The files are current, but the marker does not name the command: see `unrecorded`.
       const args = [
         delivery.directory,
         delivery.client,
         checksumOf(files),
-        commandSum(delivery.reloadWith),
+        commandChecksum(delivery.reloadWith),
         delivery.reloadWith[0] ?? '',
       ]
       plan.unrecorded.push({ delivery, script: { text: recordCommand, args, changes: true } })
@@ -68,8 +75,9 @@ export function compareDeliveries(
 }
 
 /**
- * `reloadWith` may restart a program, so the machines of its client take turns. A machine has one change in a wave, so
- * that a failure of one client does not skip the others.
+ * Groups the changes into waves, which run one after the other. `reloadWith` may restart a program, so the machines of
+ * such a client are in different waves. So are the changes for one machine, or the failure of one would skip the
+ * others.
  */
 export function deliveryWaves(changes: readonly DeliveryChange[]): DeliveryChange[][] {
   const waves: DeliveryChange[][] = []
@@ -105,20 +113,27 @@ export function untilReloadFails(): (change: DeliveryChange) => DeliveryChange {
 
 type DesiredDeliveryFile = FilePut & { name: string }
 
-/** Only the key belongs to `owner`, so that clients with different owners can share a directory and its `ca.crt`. */
+/**
+ * The files that a client gets. Only the key belongs to `owner`, so that clients with different owners can share a
+ * directory and its `ca.crt`.
+ */
 function desiredFiles({ client, directory, owner }: Delivery, store: PkiStore | undefined): DesiredDeliveryFile[] {
-  const leaf = store && newestOf(store, client)
+  const leaf = store && newestClientLeaf(store, client)
   if (store === undefined || leaf === undefined) return []
   return handoutFiles(store, leaf).map(({ name, content, mode }) => ({
     name,
     path: `${directory}/${name}`,
     content: bytesContent(Buffer.from(typeof content === 'string' ? content : content.reveal())),
     mode,
+    // Only the key is a `Secret` instead of a string.
     owner: typeof content === 'string' ? 'root' : owner,
     group: 'root',
   }))
 }
 
+/**
+ * Returns why the files must be delivered or reloaded, if so. `reloaded` and `reloadedWith` are the marker's checksums.
+ */
 function difference(
   { reloadWith }: Delivery,
   observed: ObservedDelivery,
@@ -131,8 +146,8 @@ function difference(
   if (reasons.length > 0) return reasons.join(', ')
   if (reloadWith === undefined) return undefined
   if (observed.reloaded !== checksumOf(files)) return 'reloadWith has not succeeded since the files changed'
-  const isTried = observed.reloadedWith === undefined || observed.reloadedWith === commandSum(reloadWith)
-  return isTried ? undefined : 'reloadWith has changed, and has not run yet'
+  const isSameCommand = observed.reloadedWith === undefined || observed.reloadedWith === commandChecksum(reloadWith)
+  return isSameCommand ? undefined : 'reloadWith has changed, and has not run yet'
 }
 
 function fileDifference(
@@ -149,20 +164,23 @@ function checksumOf(files: readonly FilePut[]): string {
   return bytesContent(Buffer.from(files.map(({ content }) => content.sha256).join('\n'))).sha256
 }
 
-function commandSum(words: readonly string[]): string {
+function commandChecksum(words: readonly string[]): string {
   return bytesContent(Buffer.from(JSON.stringify(words))).sha256
 }
 
-/** With `/etc/kubernetes/pki` as its directory, a delivery would replace the CA of Kubernetes itself. */
+/**
+ * Refuses to replace a certificate that is not from one of our CAs. Otherwise a delivery to `/etc/kubernetes/pki` would
+ * replace the CA of Kubernetes itself.
+ */
 function foreignFile(
   delivery: Delivery,
   observed: ObservedDelivery,
   store: PkiStore | undefined,
 ): DeployError | undefined {
   const { client, machine, directory } = delivery
-  const isOurs = (found: Certificate): boolean =>
+  const isOurs = (installed: Certificate): boolean =>
     store !== undefined &&
-    (store.knowsCa(found) || store.authorities.some(({ certificate }) => signedBy(found, certificate)))
+    (store.knowsCa(installed) || store.authorities.some(({ certificate }) => signedBy(installed, certificate)))
   for (const [name, { certificates }] of observed.files) {
     const foreign = certificates.find((each) => !isOurs(each))
     if (foreign === undefined) continue
@@ -198,7 +216,15 @@ const recordCommand = shellFile(import.meta.url, './record-command.sh')
 function changeOf(delivery: Delivery, files: readonly FilePut[], why: string): DeliveryChange {
   const { client, machine, directory, owner, reloadWith = [] } = delivery
   const seconds = Math.ceil(machine.timeouts.commandMs / 1000)
-  const args = [directory, client, owner, checksumOf(files), commandSum(reloadWith), String(seconds), ...reloadWith]
+  const args = [
+    directory,
+    client,
+    owner,
+    checksumOf(files),
+    commandChecksum(reloadWith),
+    String(seconds),
+    ...reloadWith,
+  ]
   return {
     delivery,
     host: machine.name,

@@ -5,7 +5,7 @@ import { hostOf } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Delivery } from '#inventory/model.ts'
-import { newestOf } from '#pki/client-files.ts'
+import { newestClientLeaf } from '#pki/client-files.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { machineContext } from '#session/machines.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -29,7 +29,11 @@ export interface DeliveryResult {
   failed: string[]
 }
 
-/** Gives the machines of clients the files that `pki/` has now. `again`: the command that repeats a failed delivery. */
+/**
+ * Copies the current client certificates from the local directory `pki/` to the clients' machines, and runs each
+ * client's reload command (`reloadWith`) there. `failsOn` selects the problems that fail the command, and the others
+ * become warnings. `again` is the command that repeats a failed delivery.
+ */
 export async function deliverCertificates(
   session: Session,
   options: DeliveryOptions,
@@ -39,50 +43,59 @@ export async function deliverCertificates(
   const { emit, changed } = session
   const store = await session.state.openPki()
   // If the CA key of an adopted cluster is lost, new clients get no certificate.
-  const [issued, missing] = split(selected(session, store), ({ client }) => !!store && !!newestOf(store, client))
-  for (const { client } of missing)
+  const [issued, withoutCertificate] = split(
+    selected(session, store),
+    ({ client }) => !!store && !!newestClientLeaf(store, client),
+  )
+  for (const { client } of withoutCertificate)
     emit({ type: 'warning', message: `${client} has no certificate in pki/, so none is delivered` })
-  if (issued.length === 0) return { isComplete: missing.length === 0, failed: [] }
+  if (issued.length === 0) return { isComplete: withoutCertificate.length === 0, failed: [] }
   const context = machineContext({ ...session, options, command: 'up' })
+  /** Whether `--allow-undelivered` names the machine. */
   const isExcused = ({ host }: { host: string | undefined }): boolean => excusedMachines(options).includes(host ?? '')
   const { unread, failures, notReloaded } = await withMachines(context, issued, async (readings, connections) => {
     const plan = compareDeliveries(readings, store)
-    const [failed, skipped] = [[...plan.refused], new Set<string>()]
-    const guarded = untilReloadFails()
-    // A reload that is expected to fail comes last, so that it holds up no other machine.
-    const [last, first] = split(plan.changes, isExcused)
-    for (const [index, planned] of [...deliveryWaves(first), ...deliveryWaves(last)].entries()) {
-      const wave = planned.map(guarded)
-      for (const [at, { host, delivery }] of wave.entries()) {
+    const errors = [...plan.refused]
+    const skippedReloads = new Set<string>()
+    const withoutReloadAfterFailure = untilReloadFails()
+    // Machines in `--allow-undelivered` are expected to fail, so they come last and hold up no other machine.
+    const [excused, required] = split(plan.changes, isExcused)
+    // A wave is a group of changes that are applied at the same time.
+    for (const [index, planned] of [...deliveryWaves(required), ...deliveryWaves(excused)].entries()) {
+      const wave = planned.map(withoutReloadAfterFailure)
+      for (const [position, { host, delivery }] of wave.entries()) {
         changed.add(host)
-        if (delivery.reloadWith !== planned[at]?.delivery.reloadWith) skipped.add(host)
+        // The change has lost its reload, because that command has failed on another machine.
+        if (delivery.reloadWith !== planned[position]?.delivery.reloadWith) skippedReloads.add(host)
       }
-      failed.push(...(await applyWave(session, wave, index + 1, { connections, fence: undefined })))
+      // A `fence` proves to a host that this run holds its lock. The script of a delivery takes a lock of its own.
+      errors.push(...(await applyWave(session, wave, index + 1, { connections, fence: undefined })))
     }
-    failed.push(...(await recordCommands({ ...contextOf(session), connections }, plan.unrecorded)))
-    return { unread: plan.unread, failures: failed, notReloaded: skipped }
+    errors.push(...(await recordCommands({ ...contextOf(session), connections }, plan.unrecorded)))
+    return { unread: plan.unread, failures: errors, notReloaded: skippedReloads }
   })
-  // A refused host key counts as a failure, not as an unreachable machine.
+  // If `failsOn` is 'failures', a machine that could not be read is only a warning, unless its host key was refused.
   const isFatal = (error: DeployError): boolean =>
     failsOn === 'failures' ? failures.includes(error) || error.exitCode === exitCode.refused : failsOn === 'all'
   const [fatal, warnings] = split([...failures, ...unread], (error) => isFatal(error) && !isExcused(error))
   warn(emit, warnings)
   const failed = [...new Set([...warnings.flatMap(({ host }) => host ?? []), ...notReloaded])]
-  if (fatal.length === 0) return { isComplete: warnings.length + missing.length === 0, failed }
-  // The same `rotate-certs` would replace all certificates a second time.
+  if (fatal.length === 0) return { isComplete: warnings.length + withoutCertificate.length === 0, failed }
+  // Name the command for a retry, as repeating `rotate-certs` would replace all certificates a second time.
   for (const { next } of fatal) next.push(`the members are not affected; to deliver again: ${again}`)
   throw combineErrors(fatal, `${fatal.length} deliveries of client certificates failed`)
 }
 
 /**
- * Refuses a command before it changes the members, if a machine would refuse its files afterwards: for its host key,
- * for a missing secret, or for files of another CA. A machine that does not answer now may answer then.
+ * Refuses a command before it changes the members, if the delivery afterwards would be refused because of a host key, a
+ * missing secret, or files of another CA. An unreachable machine is accepted, as it may answer by then.
  */
 export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
   const store = await session.state.openPki()
   const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
   const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
   const { unread, refused } = compareDeliveries(readings, store)
+  // Leave out unreachable machines, whose errors have the general exit code `failed`.
   const errors = [...refused, ...unread].filter((error) => error.exitCode !== exitCode.failed)
   refuse(
     session,
@@ -90,7 +103,11 @@ export async function refuseUndeliverable(session: Session, options: DeliveryOpt
   )
 }
 
-/** Warns once that the command was not run. Returns an error for each machine that lacks its program. */
+/**
+ * A marker file on each machine records which reload command has run, but an earlier etcd-deploy did not write the
+ * command into it. This adds the command without running it, and warns of that. Returns an error for each machine that
+ * lacks the command's program.
+ */
 async function recordCommands(
   { connections, signal, emit }: Pick<Session, 'connections' | 'signal' | 'emit'>,
   unrecorded: DeliveryPlan['unrecorded'],
@@ -137,6 +154,7 @@ export async function planDeliveries(
   return deliveryWaves(changes)
 }
 
+/** The deliveries of this run: those of clients that are not revoked, on the machines that `--on` selects. */
 function selected({ cluster, on }: Session, store: PkiStore | undefined): Delivery[] {
   return notRevoked(cluster.deliveries ?? [], store).filter(({ machine }) => on?.has(machine.name) !== false)
 }

@@ -13,7 +13,10 @@ export const deliveries: FollowUp = {
   afterFailure: (session, options) => deliver(session, options, 'nothing'),
 }
 
-/** Needs no lock, and a failure leaves the members as they are. `again`: the command that repeats it, if not `up`. */
+/**
+ * Delivers the client certificates, if the inventory has any `deliver`. It needs no lock, and a failure leaves the
+ * members as they are. `again` is the command that repeats it, if not `up`.
+ */
 export async function deliver(
   session: Session,
   options: DeliveryOptions,
@@ -24,7 +27,7 @@ export async function deliver(
   return loaded?.deliverCertificates(session, options, failsOn, again) ?? { isComplete: true, failed: [] }
 }
 
-export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
+export async function refuseUndeliverableIfNeeded(session: Session, options: DeliveryOptions): Promise<void> {
   await (await load(session))?.refuseUndeliverable(session, options)
 }
 
@@ -32,7 +35,7 @@ export function hasDeliveries(cluster: Cluster): boolean {
   return cluster.deliveries !== undefined && cluster.tls.mode !== 'off'
 }
 
-/** Most clusters have no deliveries, and their commands start faster without this code. */
+/** Imports the delivery code only if it is needed. Most clusters have no deliveries, and start faster without it. */
 async function load({ cluster }: Session): Promise<typeof import('./deliver.ts') | undefined> {
   return hasDeliveries(cluster) ? import('./deliver.ts') : undefined
 }

@@ -9,12 +9,15 @@ import { readCertificates, type Certificate } from '#pki/certificate.ts'
 import { closeAll } from '#session/connect.ts'
 import type { MachineContext } from '#session/machines.ts'
 
-/** The files of one client on one machine. */
+/**
+ * A delivery installs the certificate files of one client on one machine, and then runs the user's command
+ * `reloadWith`. This is what the machine has now.
+ */
 export interface ObservedDelivery {
   files: ReadonlyMap<string, DeliveredFile>
   /** The checksum of the files for which `reloadWith` has last succeeded. */
   reloaded: string | undefined
-  /** The checksum of that command. Earlier releases did not record it. */
+  /** The checksum of `reloadWith` at that time. Earlier releases of etcd-deploy did not record it. */
   reloadedWith?: string | undefined
 }
 
@@ -33,7 +36,7 @@ export interface DeliveryReading {
 
 type Connections = ReadonlyMap<string, Connection>
 
-/** Reads the files of all clients with `deliver`. It changes nothing. */
+/** Reads the delivered files on the clients' machines. It changes nothing. */
 export function readDeliveries(context: MachineContext, deliveries: readonly Delivery[]): Promise<DeliveryReading[]> {
   return withMachines(context, deliveries, (readings) => Promise.resolve(readings))
 }
@@ -86,6 +89,10 @@ function observedIn(
   })
 }
 
+/**
+ * Parses the output of read-delivered.sh: for each file a line `file NAME SHA256 MODE UID OWNER`, followed by its
+ * certificates, whose lines are indented by a space.
+ */
 function parseDelivered(stdout: string): ObservedDelivery {
   const files = [...stdout.matchAll(/^file (\S+) (\S+) (\d+) (\d+) (.*)\n((?: [^\n]*\n)*)/gm)].map(
     ([, name = '', sha256 = '', mode = '', uid = '', owner = '', text = '']) =>

@@ -6,6 +6,7 @@ import { markedLine } from '#ui/marked-line.ts'
 import { expiryText } from '#ui/units.ts'
 import { hasDeliveries } from './if-needed.ts'
 
+/** The state of a client's certificate on one of the machines to which etcd-deploy copies it. */
 export interface DeliveryStatus {
   client: string
   host: string
@@ -15,25 +16,28 @@ export interface DeliveryStatus {
   /** The expiry of the certificate on the machine. */
   notAfter: string | null
   daysLeft: number | null
-  /** True if it expires within 30 days, a long one within a year; with `maintain` or a signer, also within a quarter of its lifetime. */
+  /**
+   * True if it expires within 30 days, or within a year for a long-lived certificate. With `maintain` or a signer, also
+   * in the last quarter of its lifetime.
+   */
   due: boolean
   /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
   differs: string | null
 }
 
 /** Has both `due` and `dueByLifetime`, because the machines are read before it is known which expiry rule applies. */
-export type FoundDelivery = DeliveryStatus & { dueByLifetime?: boolean }
+export type UnjudgedDelivery = DeliveryStatus & { dueByLifetime?: boolean }
 
 interface Json {
   deliveries?: DeliveryStatus[]
 }
 
 /** The certificates of clients with `deliver`, on their machines. */
-export const deliveriesSection: StatusSection<Json, FoundDelivery[] | undefined> = {
+export const deliveriesSection: StatusSection<Json, UnjudgedDelivery[] | undefined> = {
   readMachines: async (context) =>
     hasDeliveries(context.cluster) ? (await import('./read-status.ts')).deliveriesStatus(context) : undefined,
-  evaluate(facts, found) {
-    const deliveries = found?.map(({ dueByLifetime = false, ...each }) =>
+  evaluate(facts, statuses) {
+    const deliveries = statuses?.map(({ dueByLifetime = false, ...each }) =>
       followsLifetime(facts) ? { ...each, due: dueByLifetime } : each,
     )
     return { json: deliveries === undefined ? {} : { deliveries } }
@@ -64,7 +68,9 @@ function deliveryLines({ deliveries = [], operation }: Json & { operation: objec
     const subject = `the client certificate of ${client}`
     if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
     const when = expiryText(daysLeft ?? 0, notAfter ?? '')
+    // Suggest a limit that includes this certificate.
     const expiry = `${subject} ${when}: ${suggest`rotate-certs --if-expiring ${Math.max(30, (daysLeft ?? 0) + 1)}d`}`
+    // Do not suggest `up` while an operation is unfinished.
     const deliver = operation === null ? [`    to deliver it: ${suggest`up`}`] : []
     return [
       ...(due ? [markedLine('!', host, expiry, colors)] : []),

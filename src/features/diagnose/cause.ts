@@ -1,33 +1,36 @@
-import type { Facts } from './facts.ts'
+import type { DiagnosisFacts } from './facts.ts'
 import type { FindingCode, FindingJson } from './model.ts'
-import type { Span } from './spans.ts'
+import type { TimeSpan } from './spans.ts'
 
-/** The rule for one cause. */
+/** The rule that looks for one cause of trouble, such as a slow disk, in a recording. */
 export interface Cause {
   finding: FindingCode
-  /** Causes that produce the same signs. If one is found at the same time and place, this one is only its victim. */
-  victimOf?: readonly FindingCode[]
-  /** It is a danger, but explains no slow request and no election. */
+  /**
+   * Causes that produce the same signs. If one of them is found at the same time and on the same host, this cause
+   * counts as its effect, and is not reported.
+   */
+  explainedBy?: readonly FindingCode[]
+  /** The cause is a risk, but explains no slow request and no election. */
   isLatent?: true
-  /** Clients fail because of it, whatever its effects on the requests that etcd logs. */
+  /** The cause makes clients fail, so it is grave even if etcd logs no slow or failed request. */
   isGrave?: true
-  /** It can raise the alarm NOSPACE. */
+  /** The cause can raise the alarm NOSPACE. */
   fillsQuota?: true
-  find(facts: Facts): Suspect[]
-  /** `span`: the time of its worst occurrence. */
-  next(span: Span): string[]
+  find(facts: DiagnosisFacts): Suspect[]
+  /** Returns the advice for the user. `span` is the time of the worst occurrence. */
+  next(span: TimeSpan): string[]
 }
 
 /** One occurrence of a cause. */
 export interface Suspect extends Pick<FindingJson, 'hosts' | 'certainty' | 'message'> {
-  span: Span
+  span: TimeSpan
   /** Occurrences with different subjects are separate findings. */
   subject?: string | undefined
-  /** It is only reported: it is not grave, and explains nothing. */
+  /** The occurrence is reported, but is not grave, and explains no other suspect. */
   isHarmless?: boolean
-  /** Adds to those of its cause. */
-  victimOf?: readonly FindingCode[]
-  /** Precedes the advice of its cause. */
+  /** Extends `Cause.explainedBy` for this occurrence. */
+  explainedBy?: readonly FindingCode[]
+  /** Advice that is printed before that of `Cause.next`. */
   next?: string[]
   /** Lines that are `false` or undefined are left out. */
   evidence: (string | false | undefined)[]

@@ -8,7 +8,7 @@ export function addDiagnose(root: Command, end: (code: ExitCode) => void): void 
   const diagnose = declareCommand(root, 'diagnose', {
     kind: 'reads',
     connectMs: 10_000,
-    listed: { group: 'Emergencies', place: 5, summary: 'find out why etcd is or was slow, and who loads it' },
+    listed: { group: 'Emergencies', position: 5, summary: 'find out why etcd is or was slow, and who loads it' },
   })
   withHostOptions(diagnose, [
     'diagnose',

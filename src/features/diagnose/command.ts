@@ -4,39 +4,43 @@ import { ambiguityWarnings, pastTime } from '#etcd/moment.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { collect, type Period } from './collect/collect.ts'
-import { conclude, exitCodeOf } from './conclude.ts'
-import { contents, readRecording, refuseTarget, saveRecording } from './recording-file.ts'
+import { conclude, diagnosisExitCode } from './conclude.ts'
+import { recordingContents, readRecording, checkRecordingPath, saveRecording } from './recording-file.ts'
 import type { Recording } from './recording.ts'
 import { diagnosisText } from './text.ts'
 
 export interface DiagnoseOptions extends CommonOptions {
   since?: string
   until?: string
+  /** Saves the recording, which is all that was read from the hosts, in this file. */
   out?: string
+  /** Examines such a file instead of the hosts. */
   from?: string
 }
 
+/** Reads logs and measurements from the hosts, and prints the likely causes of slow or failed requests. */
 export function diagnose(options: DiagnoseOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const { from, out } = options
     if (from !== undefined) return report(await readRecording(from), options, (text) => process.stdout.write(text))
     const { warnings, ...period } = periodOf(options, Date.now())
-    if (out !== undefined) await refuseTarget(out)
+    if (out !== undefined) await checkRecordingPath(out)
     return withSession({ command: 'diagnose', stdout: 'answer' }, options, async (session) => {
       for (const warning of warnings) session.emit(warning)
       const recording = await collect(session, period)
       if (out !== undefined) saveRecording(out, recording)
       const code = await report(recording, options, session.answer)
       if (out !== undefined && options.json !== true)
-        session.answer(`\nSaved ${out}. It contains only:\n${contents.map((line) => `  ${line}\n`).join('')}`)
+        session.answer(`\nSaved ${out}. It contains only:\n${recordingContents.map((line) => `  ${line}\n`).join('')}`)
       return code
     })
   })
 }
 
+/** The period to examine, by default one hour up to `--until` or now, with warnings about ambiguous times. */
 export function periodOf(
   { since, until }: Pick<DiagnoseOptions, 'since' | 'until'>,
   nowMs: number,
@@ -52,7 +56,10 @@ export function periodOf(
 
 async function report(recording: Recording, { json }: CommonOptions, print: (text: string) => void): Promise<ExitCode> {
   const diagnosis = conclude(recording)
-  const view = { colors: await colorsOf('stdout'), ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }) }
+  const view = {
+    colors: await loadColorsFor('stdout'),
+    ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
+  }
   print(`${json === true ? jsonText(diagnosis) : diagnosisText(diagnosis, view)}\n`)
-  return exitCodeOf(diagnosis, recording)
+  return diagnosisExitCode(diagnosis, recording)
 }

@@ -1,10 +1,12 @@
 import { timeText } from '#etcd/moment.ts'
+import { rangeStreamSince } from '#etcd/releases/changes.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
 import { volatileJournal } from '#observe/volatile-journal.ts'
 import type { ExaminedHost } from './model.ts'
 import type { Gap, HostRecord, Recording } from './recording.ts'
 
+/** Describes for the report what was read of one host, and explains each gap: a part that could not be read. */
 export function examined(record: HostRecord): ExaminedHost {
   const { name, gaps, logLines, completeFromMs, hasVolatileJournal, events, sample, after } = record
   const from = timeText(completeFromMs)
@@ -27,9 +29,10 @@ export function examined(record: HostRecord): ExaminedHost {
   const codes = [...gaps, ...(events.some(({ kind }) => kind === 'suppressed') ? (['log-suppressed'] as const) : [])]
   const read = logLines > 0 || sample !== undefined || after !== undefined
   const lacksStart = gaps.includes('log') || gaps.includes('log-begins-late')
+  // If journald keeps its log only in memory, a reboot may be why the start is missing. Advise storing it on disk.
   const remedy = lacksStart && hasVolatileJournal === true ? [volatileJournal(name)] : []
-  const outside = gaps.includes('ss') ? undefined : sample?.clients.filter(({ address }) => !isLoopback(address))
-  const hasClients = outside?.some(({ receivedBytes, opened }) => receivedBytes + opened > 0) ?? null
+  const remoteClients = gaps.includes('ss') ? undefined : sample?.clients.filter(({ address }) => !isLoopback(address))
+  const hasClients = remoteClients?.some(({ receivedBytes, opened }) => receivedBytes + opened > 0) ?? null
   return {
     name,
     read,
@@ -40,13 +43,16 @@ export function examined(record: HostRecord): ExaminedHost {
   }
 }
 
-/** `RangeStream` came with 3.7. Its reads appear in the metrics, but never in the log. */
+/** The reads of `RangeStream` appear in the metrics, but never in the log. */
 export function hidesStreamedReads({ version }: HostRecord): boolean {
-  return version !== undefined && atLeast(version, '3.7')
+  return version !== undefined && atLeast(version, rangeStreamSince)
 }
 
-/** The other gaps hide only causes. The log of a new member begins late too, but lacks nothing. */
-export function isComplete({ gaps, events }: HostRecord): boolean {
+/**
+ * Whether the record would show every incident. Gaps in `harmless` hide only causes. The log of a new member begins
+ * late, but lacks nothing.
+ */
+export function isRecordComplete({ gaps, events }: HostRecord): boolean {
   const isNew = events.some(({ kind }) => kind === 'bootstrap')
   const harmless: Gap[] = [
     'ss',
@@ -60,17 +66,18 @@ export function isComplete({ gaps, events }: HostRecord): boolean {
 }
 
 /**
- * Returns false if all gaps follow from the user's choice of a log level or a long period, or lie before the cluster
- * existed. A sampled log was still searched for elections and stalls, or has a further gap.
+ * Whether something is missing that may hide an incident, and that the user would not expect. A gap is expected if it
+ * follows from the user's log level, or lies before the cluster existed. So is reading a long log only in slices
+ * (`log-sampled`): if its search for elections and stalls was incomplete too, that is a separate gap.
  */
 export function hasUnexpectedGap({ createdAtMs = 0, untilMs }: Recording, host: HostRecord): boolean {
-  // This level also hides the line that tells a new member from one that has lost its log in a reboot.
-  const isQuiet = host.gaps.includes('log-level') && !host.events.some(({ kind }) => kind === 'boot')
+  // A log level above `info` also hides the line that tells a new member from one that has lost its log in a reboot.
+  const hidesBootstrap = host.gaps.includes('log-level') && !host.events.some(({ kind }) => kind === 'boot')
   const expected: Partial<Record<Gap, boolean>> = {
     'log-level': true,
     'log-sampled': true,
-    'log-begins-late': isQuiet || host.completeFromMs <= createdAtMs,
+    'log-begins-late': hidesBootstrap || host.completeFromMs <= createdAtMs,
     log: untilMs <= createdAtMs,
   }
-  return !isComplete({ ...host, gaps: host.gaps.filter((gap) => expected[gap] !== true) })
+  return !isRecordComplete({ ...host, gaps: host.gaps.filter((gap) => expected[gap] !== true) })
 }

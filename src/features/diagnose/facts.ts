@@ -1,35 +1,44 @@
 import type { Effects } from './model.ts'
 import { highest, ranked, sum } from './numbers.ts'
 import type { EventKind, Figure, HostRecord, LogEvent, Recording } from './recording.ts'
-import { bursts, during, overlaps, type Burst, type Span } from './spans.ts'
+import { bursts, during, overlaps, type Burst, type TimeSpan } from './spans.ts'
 import { runsIn, type Run } from './symptoms/commands.ts'
 import { downtimesOf, type Downtime } from './symptoms/downtimes.ts'
 import { leaderlessOf, outagesIn, type Leaderless } from './symptoms/outages.ts'
 
-/** An event with its host, and the time that it took. */
-export type Sign = LogEvent & Span & { host: string }
+/** A sign is an event from the log of a host, with that host and the span of time that the event took. */
+export type LoggedSign = LogEvent & TimeSpan & { host: string }
 
-/** A recording, prepared for the rules. */
-export class Facts {
+/**
+ * What `diagnose` knows about a cluster, prepared for the rules in causes/ that look for the reasons of trouble. It is
+ * derived from a recording, which has two parts: the hosts' logs of the examined period, and the sample, a measurement
+ * of all hosts for about ten seconds.
+ */
+export class DiagnosisFacts {
   readonly recording: Recording
   readonly hosts: readonly HostRecord[]
   /** The time of the sample. */
-  readonly now: Span
-  /** The oldest first, and also those just before the period. */
-  readonly all: readonly Sign[]
+  readonly now: TimeSpan
+  /** All events, the oldest first, including those just before the examined period. */
+  readonly all: readonly LoggedSign[]
   /** The first report of each new leader. */
-  readonly leaders: readonly Sign[]
+  readonly leaders: readonly LoggedSign[]
+  /** The commands of etcd-deploy that have changed the cluster. */
   readonly runs: readonly Run[]
+  /** The times in which a member's process was down or still starting. */
   readonly downtimes: readonly Downtime[]
+  /** The times in which a running member had no leader. */
   readonly leaderless: readonly Leaderless[]
   /** The times without a quorum or a leader that the user has not allowed. */
-  readonly outages: readonly Span[]
-  readonly allowedOutages: readonly Span[]
-  /** What clients have suffered, apart from planned restarts. */
-  readonly trouble: readonly Sign[]
-  readonly incidents: readonly Burst<Sign>[]
-  readonly #planned: readonly Span[]
-  readonly #byKind: ReadonlyMap<EventKind, Sign[]>
+  readonly outages: readonly TimeSpan[]
+  /** Such times that the user has allowed. */
+  readonly allowedOutages: readonly TimeSpan[]
+  /** Slow requests, timeouts and elections, except during planned restarts. */
+  readonly trouble: readonly LoggedSign[]
+  /** The bursts of `trouble` that are bad enough for `isGrave`. */
+  readonly incidents: readonly Burst<LoggedSign>[]
+  readonly #planned: readonly TimeSpan[]
+  readonly #byKind: ReadonlyMap<EventKind, LoggedSign[]>
 
   constructor(recording: Recording) {
     this.recording = recording
@@ -39,9 +48,11 @@ export class Facts {
       .flatMap(({ name, events }) => events.map((event) => signOf(name, event)))
       .toSorted((a, b) => a.atMs - b.atMs)
     this.#byKind = Map.groupBy(this.all, ({ kind }) => kind)
-    const reports = Map.groupBy(this.withEarlier('leader'), ({ number }) => number)
-    // A member that returns reports a leader whom the others have had for long. Only a winner or a majority is news.
-    this.leaders = [...reports.values()]
+    // The `number` of a `leader` event is its raft term, and `peer` is the winner.
+    const reportsByTerm = Map.groupBy(this.withEarlier('leader'), ({ number }) => number)
+    // A member that rejoins logs the existing leader as new. Count an election only if the winner has logged it, or a
+    // majority at once.
+    this.leaders = [...reportsByTerm.values()]
       .filter((ofTerm) => ofTerm.some(({ host, peer }) => host === peer) || this.#isMajorityAtOnce(ofTerm))
       .flatMap((ofTerm) => ofTerm.slice(0, 1))
       .filter(({ atMs }) => atMs >= recording.sinceMs)
@@ -56,54 +67,67 @@ export class Facts {
       ({ operation }) => operation !== 'maintenance',
     )
     this.trouble = [...requests, ...this.leaders].filter((sign) => !this.isPlanned(sign))
-    // A busy cluster always has some slow requests. They must not join all incidents into one.
-    const grave = this.trouble.filter(({ tookMs = Infinity }) => tookMs >= 500)
-    this.incidents = bursts(grave).filter(({ items }) => isGrave(effectsOf(items)))
+    // A busy cluster always has some slightly slow requests, which would join all incidents into one. So only those of
+    // half a second or more count, and the events without a duration, such as elections.
+    const severe = this.trouble.filter(({ tookMs = Infinity }) => tookMs >= 500)
+    this.incidents = bursts(severe).filter(({ items }) => isGrave(effectsOf(items)))
   }
 
   /** The signs of these kinds in the period. */
-  signs(...kinds: EventKind[]): Sign[] {
+  signs(...kinds: EventKind[]): LoggedSign[] {
     return this.withEarlier(...kinds).filter(({ atMs }) => atMs >= this.recording.sinceMs)
   }
 
-  /** Those that a host has logged. */
-  on(host: string, ...kinds: EventKind[]): Sign[] {
+  /** The signs of these kinds that one host has logged. */
+  on(host: string, ...kinds: EventKind[]): LoggedSign[] {
     return this.signs(...kinds).filter((sign) => sign.host === host)
   }
 
-  /** Those that members have logged about a peer. */
-  about(peer: string, ...kinds: EventKind[]): Sign[] {
+  /** The signs of these kinds that other members have logged about `peer`. */
+  about(peer: string, ...kinds: EventKind[]): LoggedSign[] {
     return this.signs(...kinds).filter((sign) => sign.peer === peer && sign.host !== peer)
   }
 
-  withEarlier(...kinds: EventKind[]): Sign[] {
+  /** Like `signs`, but includes the events just before the examined period. */
+  withEarlier(...kinds: EventKind[]): LoggedSign[] {
     return kinds.flatMap((kind) => this.#byKind.get(kind) ?? []).toSorted((a, b) => a.atMs - b.atMs)
   }
 
-  effects(span: Span, host?: string): Effects {
-    const overlapMs = ({ fromMs, toMs }: Span): number => Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs)
+  /** Counts the trouble during `span`, on one host or on all. Outages count only for the whole cluster. */
+  effects(span: TimeSpan, host?: string): Effects {
+    const overlapMs = ({ fromMs, toMs }: TimeSpan): number => Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs)
     const outageMs = host === undefined ? sum(during(this.outages, span), overlapMs) : 0
     return { ...effectsOf(this.#troubleIn(span, host)), outageMs }
   }
 
-  isPlanned(span: Span): boolean {
+  /** Whether `span` touches an allowed downtime, or a stop, start or handover that has kept the quorum. */
+  isPlanned(span: TimeSpan): boolean {
     return during(this.#planned, span).length > 0
   }
 
-  /** Whether clients have noticed anything. Load alone is no finding, and under load one hiccup slows many requests. */
-  hurts(span: Span, host?: string): boolean {
+  /**
+   * Whether clients have noticed trouble, which is a lower bar than `isGrave`. Under load, one hiccup slows many
+   * requests, so slow requests count only if they span several seconds or one is very slow.
+   */
+  clientsSuffer(span: TimeSpan, host?: string): boolean {
     const trouble = this.#troubleIn(span, host)
     const { elections, timeouts, slowRequests, slowestMs } = effectsOf(trouble)
-    const seconds = new Set(trouble.map(({ atMs }) => Math.floor(atMs / 1000))).size
-    return elections + timeouts > 0 || (slowRequests >= 5 && (seconds >= 4 || slowestMs >= 1000))
+    const troubledSeconds = new Set(trouble.map(({ atMs }) => Math.floor(atMs / 1000))).size
+    return elections + timeouts > 0 || (slowRequests >= 5 && (troubledSeconds >= 4 || slowestMs >= 1000))
   }
 
-  /** Adds past occurrences of a cause to its present ones, but none that only describes the present again. */
-  withPast<T extends { span: Span }>(present: T[], past: T[]): T[] {
-    return [...present, ...past.filter(({ span }) => present.length === 0 || !overlaps(span, this.now, 30_000))]
+  /**
+   * Joins the occurrences of a cause from the sample and from the logs. Drops a logged one near the time of the sample
+   * if the sample has one too, because both are the same occurrence.
+   */
+  withPast<T extends { span: TimeSpan }>(sampled: T[], logged: T[]): T[] {
+    return [...sampled, ...logged.filter(({ span }) => sampled.length === 0 || !overlaps(span, this.now, 30_000))]
   }
 
-  /** The member with the newest data, for figures that all members share. */
+  /**
+   * The host whose member has applied the most writes, among those with a reading both before and after the sample. Use
+   * it for figures that all members share.
+   */
   get newest(): HostRecord | undefined {
     return ranked(
       this.hosts.filter(({ before, after }) => before && after),
@@ -111,71 +135,81 @@ export class Facts {
     )[0]
   }
 
-  #troubleIn(span: Span, host: string | undefined): Sign[] {
+  #troubleIn(span: TimeSpan, host: string | undefined): LoggedSign[] {
     return during(this.trouble, span, 1000).filter((sign) => host === undefined || sign.host === host)
   }
 
-  #isMajorityAtOnce(reports: readonly Sign[]): boolean {
-    return hostsOf(bursts(reports, 1000)[0]?.items ?? []).length > this.hosts.length / 2
+  #isMajorityAtOnce(reports: readonly LoggedSign[]): boolean {
+    return hostsOfSigns(bursts(reports, 1000)[0]?.items ?? []).length > this.hosts.length / 2
   }
 
   /** Allowed downtime, and the moments around a stop, a start or a handover that has cost no quorum. */
-  #plannedSpans(): Span[] {
+  #plannedSpans(): TimeSpan[] {
     const ready = this.withEarlier('ready')
     const moments = this.withEarlier('stop', 'start', 'transfer').map(({ kind, host, atMs }) => {
       const end = kind === 'start' ? ready.find((each) => each.host === host && each.atMs >= atMs) : undefined
       return { fromMs: atMs - 500, toMs: Math.min(end?.atMs ?? atMs, atMs + 60_000) + 3000 }
     })
-    // A request that waits for the quorum is logged when it times out.
+    // An outage shows in the logs for some more seconds, as a request that waits for the quorum is logged only when it
+    // times out.
     const allowed = this.allowedOutages.map(({ fromMs, toMs }) => ({ fromMs, toMs: toMs + 8000 }))
     return [...allowed, ...moments.filter((span) => during(this.outages, span).length === 0)]
   }
 }
 
+/** Whether trouble is bad enough to count as an incident: clients have failed, or have waited for seconds. */
 export function isGrave({ outageMs, elections, timeouts, slowRequests, slowestMs }: Effects): boolean {
   return outageMs + elections > 0 || timeouts >= 3 || slowestMs >= 3000 || (slowRequests >= 20 && slowestMs >= 1000)
 }
 
-export function countOf(signs: readonly Sign[]): number {
+/** The number of log lines. One sign may stand for several similar lines. */
+export function signCount(signs: readonly LoggedSign[]): number {
   return sum(signs, ({ count }) => count)
 }
 
-export function longestMs(signs: readonly Sign[]): number {
+export function longestMs(signs: readonly LoggedSign[]): number {
   return highest(signs, ({ tookMs }) => tookMs)
 }
 
-export function hostsOf(signs: readonly { host: string }[]): string[] {
+export function hostsOfSigns(signs: readonly { host: string }[]): string[] {
   return [...new Set(signs.map(({ host }) => host))].toSorted()
 }
 
-/** The value of a field that most lines have. */
-export function mostly(signs: readonly Sign[], field: 'prefix' | 'client' | 'address'): string | undefined {
+/** The most frequent value of a field. */
+export function mostFrequentValue(
+  signs: readonly LoggedSign[],
+  field: 'prefix' | 'client' | 'address',
+): string | undefined {
   const groups = [...Map.groupBy(signs, (sign) => sign[field])].filter(([name]) => name !== undefined)
-  return ranked(groups, ([, group]) => countOf(group))[0]?.[0]
+  return ranked(groups, ([, group]) => signCount(group))[0]?.[0]
 }
 
 /** The change of a figure in each second of the sample. It is 0 if that is unknown. */
 export function rate(host: HostRecord | undefined, figure: Figure): number {
   const { before, after } = host ?? {}
   if (before === undefined || after === undefined || after.atMs <= before.atMs) return 0
+  // A restart between the two readings has reset the counters.
   if (Math.abs(after.figures.startedAtS - before.figures.startedAtS) > 2) return 0
   return (1000 * (after.figures[figure] - before.figures[figure])) / (after.atMs - before.atMs)
 }
 
-function signOf(host: string, event: LogEvent): Sign {
+function signOf(host: string, event: LogEvent): LoggedSign {
+  // For `clock-drift`, `tookMs` is the difference between the clocks, and no duration.
   const tookMs = event.kind === 'clock-drift' ? 0 : (event.tookMs ?? 0)
   return { ...event, host, fromMs: Math.max(0, event.atMs - tookMs), toMs: event.atMs }
 }
 
-function effectsOf(trouble: readonly Sign[]): Effects {
-  const of = (kind: EventKind, signs = trouble): Sign[] => signs.filter((sign) => sign.kind === kind)
+function effectsOf(trouble: readonly LoggedSign[]): Effects {
+  const ofKind = (kind: EventKind, signs = trouble): LoggedSign[] => signs.filter((sign) => sign.kind === kind)
   const byHost = [...Map.groupBy(trouble, ({ host }) => host).values()]
   return {
     outageMs: 0,
-    elections: of('leader').length,
-    timeouts: countOf(of('timeout')),
-    // Many requests are logged in both ways.
-    slowRequests: sum(byHost, (own) => Math.max(countOf(of('slow-request', own)), countOf(of('slow-answer', own)))),
+    elections: ofKind('leader').length,
+    timeouts: signCount(ofKind('timeout')),
+    // Many requests are logged both as `slow-request` and as `slow-answer`, so take the higher count.
+    slowRequests: sum(byHost, (hostSigns) =>
+      Math.max(signCount(ofKind('slow-request', hostSigns)), signCount(ofKind('slow-answer', hostSigns))),
+    ),
     slowestMs: longestMs(trouble),
   }
 }

@@ -1,12 +1,16 @@
 import type { Suggesting } from '#base/suggest.ts'
 
-/** The output of `diagnose --json`. Times are RFC 3339, by the clock of the controller. */
+/**
+ * The output of `diagnose --json`. The command reads the logs of the period from `since` to `until`, and takes a
+ * "sample": it measures the present load for about ten seconds. An incident is a time in which the cluster had trouble,
+ * and a finding names a cause. Times are RFC 3339, by the clock of the controller.
+ */
 export interface DiagnosisJson {
   v: 1
   type: 'diagnosis'
   since: string
   until: string
-  /** When the sample of the present ended. */
+  /** When the sample ended. */
   sampledAt: string
   /** The most important first. */
   findings: FindingJson[]
@@ -35,13 +39,13 @@ export type FindingCode =
   | 'no-cause-found'
 
 export interface FindingJson extends Suggesting {
-  /** Never changes. docs/diagnose.md lists all codes. */
+  /** Stays the same in later releases. docs/diagnose.md lists all codes. */
   code: FindingCode
   /** Where the cause is. Empty if it is in no single host. */
   hosts: string[]
   /** `certain`: measured or logged. `likely`: the signs fit. `possible`: a hint, for lack of anything better. */
   certainty: 'certain' | 'likely' | 'possible'
-  /** The times, the effects and the evidence are those of its worst occurrence. */
+  /** If the finding has occurred several times, `from`, `to`, `effects` and `evidence` are those of the worst time. */
   from: string
   to: string
   occurrences: number
@@ -55,7 +59,9 @@ export interface FindingJson extends Suggesting {
   next: string[]
 }
 
-/** What etcd has logged meanwhile. If a log was sampled, the true numbers are higher. */
+/**
+ * The harm in a span of time, according to etcd's logs. If a log was read only in part, the true numbers are higher.
+ */
 export interface Effects {
   /** The time without a quorum or a leader, unless the user has allowed the downtime. */
   outageMs: number
@@ -75,13 +81,13 @@ export interface WarningJson {
   hosts: string[]
   from: string
   to: string
-  /** No rule knows the message, and it is frequent or falls into an incident. */
+  /** Worth a look: `diagnose` has no explanation for the message, and it is frequent or falls into an incident. */
   notice: boolean
 }
 
 export interface FailureJson {
   host: string
-  /** Of gRPC, such as `Put` and `PermissionDenied`. */
+  /** The gRPC method, such as `Put`. `status` is the gRPC status, such as `PermissionDenied`. */
   method: string
   status: string
   count: number
@@ -106,10 +112,10 @@ export interface LoadJson {
 export interface WriterJson {
   /** The user, or the common name of the certificate. Null if etcd knows neither. */
   client: string | null
-  /** Inferred from the traffic, or from `deliver.to`: etcd does not store addresses. */
+  /** etcd stores no addresses, so they are inferred from the traffic, or from the inventory's `deliver.to`. */
   addresses: string[]
   prefix: string
-  /** For the keys of Kubernetes. */
+  /** The Kubernetes resource that is stored below `prefix`, if any. */
   resource: string | null
   writesPerS: number
   bytesPerS: number
@@ -118,7 +124,7 @@ export interface WriterJson {
 export interface AddressJson {
   address: string
   connections: number
-  /** As etcd sees it. */
+  /** What etcd receives from this address. */
   receivedBytesPerS: number
   sentBytesPerS: number
 }

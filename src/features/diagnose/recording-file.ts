@@ -5,10 +5,11 @@ import { buffer } from 'node:stream/consumers'
 
 import { writeFiles } from '#base/durable-files.ts'
 import { DeployError, exitCode, usageError } from '#base/errors.ts'
+import { refuseTracked } from '#base/secret-files.ts'
 import { decodeText } from '#base/text-file.ts'
 import { recordingSchema, type Recording } from './recording.ts'
 
-export const contents = [
+export const recordingContents = [
   'names of nodes, clients, programs and systemd units',
   'addresses of members and clients',
   'prefixes of keys, with at most two parts, or three for Kubernetes',
@@ -18,22 +19,23 @@ export const contents = [
   'times and names of commands of etcd-deploy, without arguments but --allow-downtime',
 ]
 
-const mostMiB = 64
+const maxMiB = 64
 
 /** Runs before the sample, which may not be repeatable. Only an empty file or an earlier recording is replaced. */
-export async function refuseTarget(path: string): Promise<void> {
+export async function checkRecordingPath(path: string): Promise<void> {
   const refuse = (why: string): never => {
     throw usageError(`--out ${path}: ${why}`, 'name a new file in a directory that you may write to')
   }
   if (path === '' || path.endsWith('/')) refuse('this is no name of a file')
   await access(`${dirname(path)}/`, constants.W_OK).catch((error: Error) => refuse(error.message))
+  refuseTracked(path)
   const existing = await stat(path).catch(() => undefined)
   if (existing?.isFile() === false) refuse('this is no regular file')
   if (existing?.size) await readRecording(path).catch(() => refuse('the file exists, and is no recording'))
 }
 
 export function saveRecording(path: string, { v, type, ...rest }: Recording): void {
-  writeFiles([{ path, content: `${JSON.stringify({ v, type, contains: contents, ...rest })}\n`, mode: 0o600 }])
+  writeFiles([{ path, content: `${JSON.stringify({ v, type, contains: recordingContents, ...rest })}\n` }])
 }
 
 export async function readRecording(path: string): Promise<Recording> {
@@ -44,10 +46,10 @@ export async function readRecording(path: string): Promise<Recording> {
       next: 'give --from an unchanged file that diagnose --out has saved',
       exitCode: exitCode.usage,
     })
-  const bytes = await buffer(createReadStream(path, { end: mostMiB * 2 ** 20 })).catch((error: Error) => {
+  const bytes = await buffer(createReadStream(path, { end: maxMiB * 2 ** 20 })).catch((error: Error) => {
     throw invalid(`cannot be read: ${error.message}`)
   })
-  if (bytes.length > mostMiB * 2 ** 20) throw invalid(`is larger than ${mostMiB} MiB`)
+  if (bytes.length > maxMiB * 2 ** 20) throw invalid(`is larger than ${maxMiB} MiB`)
   const text = decodeText(bytes, path)
   if (!text.includes('"diagnose-recording"')) throw invalid('is no recording of diagnose --out')
   let json: unknown

@@ -1,9 +1,10 @@
 import * as z from 'zod'
 
-import { values as is } from '#observe/parse/values.ts'
+import { hostValueSchemas as is } from '#observe/parse/values.ts'
 
-// All that `diagnose` collects passes these schemas, from hosts and from a file alike. People publish the file, so no
-// field takes free text.
+// The format of a recording, which is all that `diagnose` reads from the hosts: events from the logs, and the "sample",
+// a measurement of about ten seconds. A recording can be saved and analysed later; the same schemas check it in both
+// cases. People publish such files, so no field takes free text. Version numbers below are those of etcd-deploy.
 
 const amount = z.number().min(0).max(1e19)
 const time = z.number().min(0).max(1e14)
@@ -12,7 +13,9 @@ const prefix = is.matching(/^[\w./:-]{0,120}$/)
 const address = is.matching(/^[\da-f.:]{2,45}$/)
 /** A fixed text of etcd, without the parts that vary. */
 const phrase = is.matching(/^[\w .,;'()%/+-]{1,120}$/)
-const list = <T extends z.ZodType>(item: T, most: number) => z.array(z.unknown()).max(most).pipe(z.array(item))
+/** Checks the length first, so that the items of an oversized array are never parsed. */
+const list = <T extends z.ZodType>(item: T, maxLength: number) =>
+  z.array(z.unknown()).max(maxLength).pipe(z.array(item))
 
 // oxfmt-ignore
 const eventKinds = [
@@ -24,10 +27,10 @@ const eventKinds = [
   'warning', 'client-rejected', 'port-probe', 'alarm', 'alarm-end', 'bootstrap', 'other-cluster',
 ] as const
 
-/** Like lines of one second are one event, with their count and the highest of each figure. */
+/** Similar log lines of one second are merged into one event, with their count and the highest of each figure. */
 export const eventSchema = z.object({
   kind: z.literal(eventKinds),
-  /** When the line was logged, by the clock of the controller. What `tookMs` measures has ended then. */
+  /** When the line was logged, by the clock of the controller. This is the end of the time in `tookMs`. */
   atMs: time,
   count: amount,
   tookMs: amount.optional(),
@@ -41,7 +44,7 @@ export const eventSchema = z.object({
   keys: amount.optional(),
   bytes: amount.optional(),
   cpuMs: amount.optional(),
-  /** Of a unit, a program, a signal or an alarm, or the reason for a rejection. */
+  /** The name of a unit, a program, a signal or an alarm, or the reason for a rejection. */
   name: word.optional(),
   /** Only warnings and errors have a level and a message. */
   level: z.literal(['warn', 'error', 'fatal']).optional(),
@@ -57,9 +60,10 @@ export const figureNames = [
   'mostDescriptors', 'receivesSnapshot',
 ] as const
 
-/** Each bucket counts all samples up to its edge in milliseconds. */
+/** Each bucket is an upper bound in milliseconds, and the number of all measurements up to that bound. */
 const histogram = z.object({ buckets: list(z.tuple([amount, amount]), 40), sumMs: amount })
 
+/** One reading of a member's Prometheus metrics. */
 export const metricsSchema = z.object({
   atMs: time,
   figures: z.object(Object.fromEntries(figureNames.map((name) => [name, amount])) as Record<Figure, typeof amount>),
@@ -68,6 +72,7 @@ export const metricsSchema = z.object({
   failures: list(z.object({ method: word, status: word, count: amount }), 100).optional(),
 })
 
+/** The TCP connections between a member and one address, during the sample. */
 const traffic = z.object({
   address,
   connections: amount,
@@ -77,17 +82,19 @@ const traffic = z.object({
   sentBytes: amount,
   queuedBytes: amount,
   segments: amount,
+  /** The TCP segments that were lost and sent again. */
   resent: amount,
-  /** Since the connections were opened. */
+  /** The segments that were sent again since the connections were opened. */
   resentEver: amount.default(0),
   roundTripMs: amount,
 })
 
-/** Counters hold their growth during the sample, except those in `sinceStart`. */
+/** The load of one host during the sample. Counters hold their growth in that time, except those in `sinceStart`. */
 export const sampleSchema = z.object({
   seconds: z.number().min(0.1).max(1e6),
   cores: amount,
   busyShare: amount,
+  /** The share of the processor time that the hypervisor has taken. */
   stolenShare: amount,
   memoryBytes: amount,
   availableBytes: amount,
@@ -97,8 +104,9 @@ export const sampleSchema = z.object({
   etcd: z
     .object({
       runMs: amount,
-      /** Its threads were ready, but had no processor. */
+      /** The time in which etcd's threads were runnable, but had no processor. */
       waitMs: amount,
+      /** The share of the cgroup's periods in which a CPU quota has stopped etcd. */
       throttledShare: amount,
       /** The share of the moments at which a thread waited for the disk. */
       blockedShare: amount,
@@ -127,8 +135,9 @@ const gaps = [
 const hostSchema = z.object({
   name: is.name,
   version: is.version.optional(),
+  /** `silent`: its process runs, but is not healthy, and does not report a missing leader. */
   member: z.literal(['serves', 'no-leader', 'silent', 'stopped', 'unknown']),
-  /** By how much its clock is ahead of the controller's. */
+  /** Bounds for how far the host's clock is ahead of the controller's. */
   clock: z.object({ leastMs: z.number(), mostMs: z.number() }).optional(),
   /** What could not be read. */
   gaps: list(z.literal(gaps), 20),
@@ -137,7 +146,7 @@ const hostSchema = z.object({
   completeFromMs: time,
   /** Absent in recordings of 1.1.0 and earlier. */
   hasVolatileJournal: z.boolean().optional(),
-  /** Its scripts log in with the password of root. Absent in recordings of 1.3.0 and earlier. */
+  /** etcd-deploy logs in to this member with root's password. Absent in recordings of 1.3.0 and earlier. */
   usesPassword: z.boolean().optional(),
   /** The members without clients whose client port this host could not reach. */
   blockedPorts: list(is.name, 50).optional(),
@@ -145,10 +154,12 @@ const hostSchema = z.object({
   blockedPeers: list(is.name, 50).optional(),
   events: list(eventSchema, 50_000),
   sample: sampleSchema.optional(),
+  /** etcd's metrics at the start of the sample. `after` has those at its end. */
   before: metricsSchema.optional(),
   after: metricsSchema.optional(),
 })
 
+/** The writes of one client below one prefix. */
 const writer = z.object({
   client: word.optional(),
   prefix,
@@ -156,22 +167,26 @@ const writer = z.object({
   bytes: amount,
   puts: amount,
   distinctKeys: amount,
+  /** The puts with a lease. */
   leased: amount,
   deletes: amount,
   logins: amount,
 })
 
+/** Who writes what, according to the write-ahead log. */
 export const walSchema = z.object({
   /** The part of the sample's writes that was read. */
   share: z.number().gt(0).max(1),
   seconds: z.number().min(0.1),
+  /** The writes during the sample. */
   now: list(writer, 100),
   /** The last writes before the sample. The WAL has no times. */
   earlier: list(writer, 100),
-  /** Leases that were granted in this term, and have not ended. */
+  /** The leases that were granted and have not been revoked, grouped by raft term and TTL. */
   leases: list(z.object({ term: amount, ttlS: amount, count: amount }), 100),
 })
 
+/** A run of etcd-deploy, from the history of commands. */
 const command = z.object({
   atMs: time,
   endedMs: time.optional(),
@@ -187,21 +202,23 @@ export const recordingSchema = z.object({
   sampled: z.object({ fromMs: time, toMs: time }),
   hosts: list(hostSchema, 50),
   wal: walSchema.optional(),
-  /** By default, the hosts are the voters. A voter that is no node has its ID as the name. */
+  /** If absent, all hosts are voters. A voter that is not in the inventory has its member ID as the name. */
   voters: list(word, 100).optional(),
   /** In a cluster without quorum: the voters that were added, but have never started. */
   unstarted: list(word, 100).optional(),
+  /** The alarm NOSPACE is active. */
   isOutOfSpace: z.boolean(),
   /** The members with the alarm CORRUPT. The list is empty if etcd names none. */
   corrupt: list(word, 100).optional(),
+  /** etcd's auto-compaction is on. */
   compactsItself: z.boolean(),
   /** The machines to which the inventory delivers the certificate of a client. */
   deliveries: list(z.object({ client: word, machine: word }), 10_000),
-  /** The clients that a command has recently cut off. Absent in recordings of 1.2.0 and earlier. */
+  /** The addresses of clients that a command has recently locked out. Absent in recordings of 1.2.0 and earlier. */
   cutOffClients: list(address, 10_000).optional(),
   /** The end of the first `up`, if the history begins with it. */
   createdAtMs: time.optional(),
-  /** Begins with the last command before the period, which may have stopped the cluster. */
+  /** The commands of the period, preceded by the last one before it, which may have stopped the cluster. */
   history: list(command, 1000),
 })
 
@@ -212,7 +229,7 @@ export type LogEvent = z.infer<typeof eventSchema>
 export type EventKind = LogEvent['kind']
 export type Metrics = z.infer<typeof metricsSchema>
 export type Figure = (typeof figureNames)[number]
-export type Sample = z.infer<typeof sampleSchema>
+export type RecordedSample = z.infer<typeof sampleSchema>
 export type Traffic = z.infer<typeof traffic>
 export type Wal = z.infer<typeof walSchema>
-export type Writer = z.infer<typeof writer>
+export type RecordedWriter = z.infer<typeof writer>

@@ -1,12 +1,14 @@
-import type { Facts } from './facts.ts'
+import type { DiagnosisFacts } from './facts.ts'
 import type { TimelineEntry } from './model.ts'
 import type { EventKind } from './recording.ts'
-import { jobsAround, jobText, type Job } from './signs/jobs.ts'
-import { bursts, lengthMs, type Span } from './spans.ts'
+import { jobsAround, jobText, type HostJob } from './signs/jobs.ts'
+import { bursts, lengthMs, type TimeSpan } from './spans.ts'
 import { effectsText, msText } from './wording.ts'
 
-const [stopped, started] = ['etcd was stopped', 'etcd started']
+const stopped = 'etcd was stopped'
+const started = 'etcd started'
 
+/** The logged events that appear in the timeline: the kind of the event, the kind of its entry, and the text. */
 const shown: readonly (readonly [EventKind, TimelineEntry['kind'], string])[] = [
   ['boot', 'host', 'the host booted'],
   ['oom-kill', 'host', 'the OOM killer ended a process'],
@@ -20,8 +22,15 @@ const shown: readonly (readonly [EventKind, TimelineEntry['kind'], string])[] = 
   ['no-space', 'member', 'the database reached its quota'],
 ]
 
-/** Hosts run many jobs, so only those near an incident or a finding appear. */
-export function timelineOf(facts: Facts, jobs: readonly Job[], episodes: readonly Span[]): TimelineEntry[] {
+/**
+ * Lists what has happened in the examined period, the oldest first. Hosts run many jobs, so only those near one of the
+ * `episodes`, the times of trouble, appear.
+ */
+export function timelineOf(
+  facts: DiagnosisFacts,
+  jobs: readonly HostJob[],
+  episodes: readonly TimeSpan[],
+): TimelineEntry[] {
   const near = new Set(episodes.flatMap((span) => jobsAround(jobs, span)))
   const logged = shown.flatMap(([kind, group, text]) =>
     [...Map.groupBy(facts.signs(kind), ({ host }) => host)].flatMap(([host, signs]) =>
@@ -31,7 +40,8 @@ export function timelineOf(facts: Facts, jobs: readonly Job[], episodes: readonl
     ),
   )
   const incidents = episodes.flatMap((span) => {
-    const [effects, length] = [effectsText(facts.effects(span)), msText(Math.max(1000, lengthMs(span)))]
+    const effects = effectsText(facts.effects(span))
+    const length = msText(Math.max(1000, lengthMs(span)))
     return effects === '' ? [] : entry(span.fromMs, 'incident', null, `${effects} within ${length}`)
   })
   return [

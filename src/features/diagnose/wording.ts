@@ -2,7 +2,7 @@ import { suggest } from '#base/suggest.ts'
 import { timeText } from '#etcd/moment.ts'
 import { countText, durationText } from '#ui/units.ts'
 import type { Effects } from './model.ts'
-import type { Span } from './spans.ts'
+import type { TimeSpan } from './spans.ts'
 
 export function msText(ms: number): string {
   return ms < 1000 ? `${Math.ceil(ms)} ms` : durationText(ms)
@@ -29,7 +29,7 @@ export function clockText(timeMs: number): string {
 }
 
 /** The command that prints the logs from a minute before this time. Uses UTC, as the hosts may have other zones. */
-export function logsCommand({ fromMs }: Span): string {
+export function logsCommand({ fromMs }: TimeSpan): string {
   return suggest`logs --since ${new Date(fromMs - 60_000).toISOString().slice(0, 19)}Z`
 }
 

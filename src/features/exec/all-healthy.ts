@@ -3,17 +3,17 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { hasTurn, phaseOf } from './marks.ts'
+import { isInItsTurn, phaseOf } from './marks.ts'
 
 /**
- * Only the member whose turn it is may be down. This is stricter than the quorum check, because a host may not survive
- * its maintenance.
+ * Refuses if a member is unhealthy, unless it is stopped for its own turn. This is stricter than the quorum check,
+ * because a host may not survive its maintenance.
  */
 export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Problem[] {
   const unhealthy = nodes
     .map(({ name }) => name)
     .filter((name) => !isHealthy(reached(observed, name)) || phaseOf(observed, name) === 'shutting-down')
-  const missing = unhealthy.filter((name) => !hasTurn(observed, name))
+  const missing = unhealthy.filter((name) => !isInItsTurn(observed, name))
   // With two members, stopping one for its maintenance makes the other unhealthy too, which is expected.
   if (missing.length === 0 || (nodes.length === 2 && missing.length < unhealthy.length)) return []
   return refusalOn(missing.join(', '), {

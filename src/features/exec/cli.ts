@@ -7,12 +7,14 @@ import { declareCommand } from '#session/declare-command.ts'
 /** `exec` and `logs` print the output of all hosts, line by line. */
 export function addExec(root: Command, end: (code: number) => void): void {
   const exec = declareCommand(root, 'exec', {
+    // Like a repair, plain `exec` goes on if one host has a changed SSH key, or a feature such as backups fails.
     kind: 'repairs',
     connectMs: 5000,
     variants: {
+      // The user's command may contain secrets, so the history of commands keeps only the options in `recordsOnly`.
       '--rolling': { kind: 'changes', recordsOnly: /^--(rolling|reboot|reboot=if-needed|sudo|continue|abort)$/ },
     },
-    listed: { group: 'Operate', place: 160, summary: 'run a shell command on the hosts' },
+    listed: { group: 'Operate', position: 160, summary: 'run a shell command on the hosts' },
   })
   withHostOptions(exec, [
     'exec -- uptime',
@@ -40,6 +42,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
         command.error('error: --reboot, --allow-downtime, --continue and --abort need --rolling')
       if (words.length === 0 && !needsNoWords) command.error("error: missing required argument 'command'")
       const afterDashes = root.args.slice(endOfOptions(root.args) + 1)
+      // A word before `--` may be a node that the user meant to select, as in `exec --on node1 node2 uptime`.
       if (words.length > afterDashes.length) {
         const mistake = await (await import('./node-as-command.ts')).nodeAsCommand(words, options)
         if (mistake !== undefined) command.error(mistake)
@@ -51,7 +54,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
   const logs = declareCommand(root, 'logs', {
     kind: 'reads',
     connectMs: 5000,
-    listed: { group: 'Operate', place: 140, summary: 'show the journal of the etcd service' },
+    listed: { group: 'Operate', position: 140, summary: 'show the journal of the etcd service' },
   })
   withHostOptions(logs, ['logs', 'logs --follow --on node2', 'logs inventory.ts --since 10m'])
     .description('show the journal of the etcd service, by default the last 100 lines of each host')

@@ -20,7 +20,7 @@ export function exec(words: readonly string[], options: ExecOptions): Promise<nu
   })
 }
 
-/** Users quote a whole command line, as they do for ssh. */
+/** Returns a hint if the user has quoted a whole command line, as for ssh, and the program was therefore not found. */
 export function shellHint([word = '', ...more]: readonly string[], code: number): string[] {
   return code === notFound && more.length === 0 && /\s/.test(word)
     ? [`exec starts a program without a shell; to run a shell command, use: ${suggest`exec -- sh -c COMMAND`}`]

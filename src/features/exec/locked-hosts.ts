@@ -5,9 +5,12 @@ import type { NodeName } from '#inventory/model.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { applyWave } from '#session/stages/apply.ts'
 
-/** Locks each host separately. A host loses its lock in a reboot, while the other locks keep other controllers out. */
+/**
+ * Holds a separate lock on each host. A host loses its lock in a reboot, while the other locks keep other controllers
+ * out.
+ */
 export class LockedHosts {
-  /** Its signal also aborts if a lock is lost unexpectedly. */
+  /** The session, with a signal that also aborts if a lock is lost unexpectedly. */
   readonly session: Session
   readonly #held = new Map<NodeName, Locks>()
   readonly #lost = new AbortController()
@@ -18,11 +21,12 @@ export class LockedHosts {
     this.session = { ...session, signal: AbortSignal.any([session.signal, this.#lost.signal]) }
   }
 
+  /** Locks all connected hosts, runs `work`, and releases the locks. */
   static async during<T>(session: Session, work: (hosts: LockedHosts) => Promise<T>): Promise<T> {
     const locked = new LockedHosts(session)
     const hosts = [...session.connections].flatMap(([name, { kind }]) => (kind === 'connected' ? [name] : []))
     try {
-      // In a fixed order, so that one of two controllers gets all locks.
+      // Lock in a fixed order, so that one of two competing controllers gets all locks.
       for (const name of hosts.toSorted()) await locked.#take(name)
       session.emit({ type: 'lock-taken', hosts })
       return await work(locked)
@@ -32,13 +36,16 @@ export class LockedHosts {
     }
   }
 
+  /** Applies a batch of changes, and throws if one of them fails. */
   async apply(wave: EtcdChange[]): Promise<void> {
     this.session.signal.throwIfAborted()
     const failures = await applyWave(this.session, wave, ++this.#waves)
     if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
   }
 
-  /** `reboot` must leave a new connection in the session. */
+  /**
+   * Runs `reboot`, during which this host may lose its lock, and locks it again. `reboot` must reconnect the session.
+   */
   async across(name: NodeName, reboot: () => Promise<void>): Promise<void> {
     this.#rebooting = name
     await reboot()
@@ -51,6 +58,7 @@ export class LockedHosts {
   async #take(name: NodeName): Promise<void> {
     const { connections, fence } = this.session
     const only = new Map([...connections].filter(([each]) => each === name))
+    // The callers emit the event `lock-taken` themselves, and nothing needs to be read from the host here.
     const locks = await takeLocks(only, fence, { ...contextOf(this.session), emit: () => {}, probes: () => [] })
     this.#held.set(name, locks)
     locks.lost.addEventListener('abort', () => {

@@ -4,19 +4,30 @@ import type { EtcdChange } from '#desired/state.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Probe } from '#engine/playbook.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
-import { turnOf } from '#observe/members.ts'
-import { answerOf, ownProbe } from '#observe/probe/answers.ts'
+import { stopOrderOf } from '#observe/members.ts'
+import { answerOf, playbookProbe } from '#observe/probe/answers.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
 import { rollingArgs } from './recorded-job.ts'
-import type { Job } from './rolling-job.ts'
+import type { RollingJob } from './rolling-job.ts'
 
-/** Each host keeps a mark with the run's ID and its phase, as nothing else shows whether the command has run there. */
+/**
+ * The progress of `exec --rolling` on one host. Each host keeps a file, its mark, with the run's ID and its phase,
+ * because nothing else shows whether the command has run there.
+ */
 const phases = ['must-run', 'must-reboot', 'shutting-down', 'must-start', 'done'] as const
+/** `waits`: the host has no mark of this run, so its turn has not begun. */
 export type Phase = (typeof phases)[number] | 'waits'
 
+/**
+ * The script that prints a host's phase in the run that `record` describes. It prints `shutting-down` during a
+ * shutdown, and `must-start` instead of `must-reboot` once the boot ID has changed.
+ */
 export function markProbe(cluster: Cluster, record: OperationRecord): Probe {
-  return ownProbe({ name: 'mark', script: { text: readMark, args: [pathOf(cluster), rollingArgs(record).id ?? ''] } })
+  return playbookProbe({
+    name: 'mark',
+    script: { text: readMark, args: [pathOf(cluster), rollingArgs(record).id ?? ''] },
+  })
 }
 
 export function phaseIn(stdout: string | undefined): Phase {
@@ -24,25 +35,26 @@ export function phaseIn(stdout: string | undefined): Phase {
 }
 
 export function phaseOf(observed: ObservedState, name: NodeName): Phase {
-  const on = reached(observed, name)
-  return phaseIn(on && answerOf(on, 'mark')?.stdout)
+  const hostState = reached(observed, name)
+  return phaseIn(hostState && answerOf(hostState, 'mark')?.stdout)
 }
 
-export function hasTurn(observed: ObservedState, name: NodeName): boolean {
+/** Whether the host's turn has begun and is not finished. */
+export function isInItsTurn(observed: ObservedState, name: NodeName): boolean {
   return phaseOf(observed, name).startsWith('must-')
 }
 
-/** The hosts that are not done, in their order: one that an earlier run has begun, the followers, the leader. */
-export function hostsLeft({ on }: Pick<Job, 'on'>, observed: ObservedState): NodeName[] {
-  const turns = new Map(
-    reachedHosts(observed).map(([name, host]) => [name, hasTurn(observed, name) ? -1 : turnOf(host)]),
+/** The hosts that are not done, in this order: one that an earlier run has begun, the followers, the leader. */
+export function remainingHosts({ on: selectedNodes }: Pick<RollingJob, 'on'>, observed: ObservedState): NodeName[] {
+  const ranks = new Map(
+    reachedHosts(observed).map(([name, host]) => [name, isInItsTurn(observed, name) ? -1 : stopOrderOf(host)]),
   )
   return [...observed.hosts.keys()]
-    .filter((name) => on?.includes(name) !== false && phaseOf(observed, name) !== 'done')
-    .toSorted((a, b) => (turns.get(a) ?? 0) - (turns.get(b) ?? 0))
+    .filter((name) => selectedNodes?.includes(name) !== false && phaseOf(observed, name) !== 'done')
+    .toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
 }
 
-/** With `may-reboot`, the host chooses between `must-reboot` and `must-start`. */
+/** Writes the phase on a host. With `may-reboot`, the host chooses between `must-reboot` and `must-start`. */
 export function setMark(
   cluster: Cluster,
   record: OperationRecord,

@@ -27,10 +27,11 @@ export function reboot(run: Rebooting, node: Node): Promise<void> {
     // The shutdown may end the connection or the script before the answer arrives.
     const result = await runScript(hostOf(connections, name), script, options).catch(() => undefined)
     const failed = result?.code === 1
-    // Programs can delay a shutdown for some seconds before systemd begins it.
+    // Keep checking for a while, because programs can delay a shutdown for some seconds before systemd begins it.
     const untilMs = Date.now() + (failed ? 0 : 45_000)
     do {
       await sleep(1000, undefined, { signal })
+      // The host reports the phase `must-reboot` until its boot ID has changed.
       if ((await awaitHost(run, node)) !== 'must-reboot') return
     } while (Date.now() < untilMs)
     const stderr = result?.stderr.trim() || 'the host still has the same boot ID, and does not shut down'
@@ -38,18 +39,20 @@ export function reboot(run: Rebooting, node: Node): Promise<void> {
   })
 }
 
-/** Waits until a host answers and does not shut down. Returns its phase. */
+/** Waits until a host answers and does not shut down. Returns its phase: how far `exec --rolling` has come there. */
 export async function awaitHost(run: Rebooting, { name, timeouts }: Node): Promise<Phase> {
   const { emit, signal } = run.session
-  const [beganMs, patienceMs] = [Date.now(), Math.max(20 * 60_000, timeouts.startMs)]
-  let before: Error | undefined
+  const beganMs = Date.now()
+  const patienceMs = Math.max(20 * 60_000, timeouts.startMs)
+  let previousError: Error | undefined
   for (let tries = 1; ; tries++) {
     const answer = await readPhase(run, name).catch((error: Error) => error)
     signal.throwIfAborted()
     if (!(answer instanceof Error) && answer !== 'shutting-down') return answer
     const state = answer instanceof Error ? answer.message : 'it shuts down'
-    // Waiting does not help after a changed host key, nor after a refused password, which is not tried again.
-    if (answer === before || (answer instanceof DeployError && answer.exitCode !== exitCode.failed)) throw answer
+    // Give up if retrying cannot help. A changed host key has a special exit code. A rejected password is not tried
+    // again, so the very same error object returns.
+    if (answer === previousError || (answer instanceof DeployError && answer.exitCode !== exitCode.failed)) throw answer
     if (Date.now() - beganMs > patienceMs)
       throw new DeployError({
         host: name,
@@ -59,10 +62,10 @@ export async function awaitHost(run: Rebooting, { name, timeouts }: Node): Promi
         next: 'check its console; once it is back, run the same command again to resume',
       })
     emit({ type: 'progress', id: `reboot-${name}`, host: name, what: 'wait for the host', state })
-    // Firewalls such as ufw ban an address after six connections in 30 s.
+    // Back off, because firewalls such as ufw ban an address after six connections in 30 s.
     await sleep(Math.min(10_000, 2000 * tries), undefined, { signal })
     if (!(answer instanceof Error)) continue
-    before = answer
+    previousError = answer
     await run.reconnect(name)
   }
 }

@@ -7,17 +7,17 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { abortLine } from '#preflight/unfinished.ts'
-import type { Verdict } from '#session/operation/claims.ts'
+import type { RecordVerdict } from '#session/operation/host-records.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan } from '#session/operation/run.ts'
 import { withSession, type Reconnect, type Session } from '#session/session.ts'
 import { warnOfUnfinished } from '#session/stages/run-stages.ts'
-import { checksumOf } from './claim.ts'
 import { LockedHosts } from './locked-hosts.ts'
 import { confirmOtherEtcds, etcdCountProbe } from './other-etcds.ts'
 import { awaitHost } from './reboot.ts'
+import { commandChecksum } from './record-rules.ts'
 import { recordedJob, rollingArgs } from './recorded-job.ts'
-import { argumentsOf, type Job } from './rolling-job.ts'
+import { argumentsOf, type RollingJob } from './rolling-job.ts'
 import { cancelTurns, takeTurns } from './turns.ts'
 
 export interface RollingOptions extends OperationOptions {
@@ -25,53 +25,72 @@ export interface RollingOptions extends OperationOptions {
   reboot?: true | 'if-needed'
 }
 
-const name = 'exec --rolling'
+const operationName = 'exec --rolling'
 
-/** Runs a command on one host after the other, each while its member is stopped. */
+/**
+ * Runs a command on one host after the other, each while its member is stopped. The run is a resumable operation: until
+ * it ends, the controller and the hosts keep a record of it.
+ */
 export function execRolling(words: readonly string[], options: RollingOptions): Promise<ExitCode> {
   const hasWork = words.length > 0 || options.reboot !== undefined
-  return withSession({ command: name, printsHostOutput: true }, options, (session, reconnect) => {
-    const { on } = session
+  return withSession({ command: operationName, printsHostOutput: true }, options, (session, reconnect) => {
+    const { on: selectedNodes } = session
     const reboot = options.reboot === true ? 'always' : (options.reboot ?? 'never')
-    const job = { words, sudo: options.sudo === true, reboot, on: on === undefined ? null : [...on] } as const
-    if (!hasWork && options.abort !== true && (job.sudo || on !== undefined))
+    const job = {
+      words,
+      sudo: options.sudo === true,
+      reboot,
+      on: selectedNodes === undefined ? null : [...selectedNodes],
+    } as const
+    if (!hasWork && options.abort !== true && (job.sudo || selectedNodes !== undefined))
       throw usageError('--sudo and --on need a command', 'an unfinished run keeps its own options')
     return runOperation(session, options, {
-      name,
-      confirmClaim: (claim) => confirmJob(claim, hasWork ? job : undefined, options),
+      name: operationName,
+      confirmClaim: (unverifiedRecord) => confirmJob(unverifiedRecord, hasWork ? job : undefined, options),
       observe: () => observeHosts(session, [etcdCountProbe]),
-      decide: (found) => Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, found)),
+      decide: (beforeRun) =>
+        Promise.resolve(decide(session, { options, reconnect }, hasWork ? job : undefined, beforeRun)),
     })
   })
 }
 
+/**
+ * Plans a new run, or the continuation or cancellation of an unfinished one, which `resumedRecord` describes.
+ * `requestedJob` is the work on this command line, if it names any. `suspended` is another unfinished operation, which
+ * is paused until this run has ended.
+ */
 function decide(
   session: Session,
   { options, reconnect }: { options: RollingOptions; reconnect: Reconnect },
-  typed: Job | undefined,
-  { own, suspended, observed }: BeforeRun,
-): Plan | undefined {
+  requestedJob: RollingJob | undefined,
+  { resumedRecord, suspended, observed }: BeforeRun,
+): OperationPlan | undefined {
   const { cluster, emit } = session
   const cancels = options.abort === true
-  if (own === undefined && (cancels || options.continue === true)) {
-    emit({ type: 'note', message: `no ${name} is unfinished` })
+  if (resumedRecord === undefined && (cancels || options.continue === true)) {
+    emit({ type: 'note', message: `no ${operationName} is unfinished` })
     return undefined
   }
-  const finish = finishOf()
-  const record = own ?? beginOperation({ name, args: { id: randomUUID(), ...typed }, finish }, suspended)
+  const finishLine = continueCommand()
+  const record =
+    resumedRecord ??
+    beginOperation({ name: operationName, args: { id: randomUUID(), ...requestedJob }, finish: finishLine }, suspended)
   return {
     record,
-    check: async () => (own === undefined || cancels ? [] : checkSameJob(own, typed)),
+    check: async () => (resumedRecord === undefined || cancels ? [] : checkSameJob(resumedRecord, requestedJob)),
     ask: async () => {
-      if (own === undefined && recordedJob(record).reboot !== 'never') await confirmOtherEtcds(session, observed)
+      // A reboot also stops the members of other clusters on the same hosts, so ask before the run begins.
+      if (resumedRecord === undefined && recordedJob(record).reboot !== 'never')
+        await confirmOtherEtcds(session, observed)
     },
-    run: async (_, { intent }) => {
+    run: async (_, { locatedRecord }) => {
       try {
         // The interrupted run may have left a host in the middle of its reboot.
-        if (own !== undefined && !cancels && recordedJob(own).reboot !== 'never')
+        if (resumedRecord !== undefined && !cancels && recordedJob(resumedRecord).reboot !== 'never')
           for (const node of cluster.nodes) await awaitHost({ session, record, reconnect }, node)
+        // A "turn" is the work on one host, from the stop of its member to its start.
         await LockedHosts.during(session, (hosts) =>
-          (cancels ? cancelTurns : takeTurns)({ hosts, intent, options, reconnect }),
+          (cancels ? cancelTurns : takeTurns)({ hosts, locatedRecord, options, reconnect }),
         )
         return { observed }
       } catch (error) {
@@ -83,22 +102,30 @@ function decide(
   }
 }
 
-function finishOf(): string {
+function continueCommand(): string {
   return suggest`exec --rolling --continue`
 }
 
 /**
- * The user must type the command again, so that one host cannot choose a command for the others. Cancelling a run needs
- * no command, and its record stays `claimed`.
+ * Verifies a record that the hosts have, but not this controller. The user must type the command again, or one host
+ * could forge a command for the others. Cancelling a run needs no command, and its record stays unverified.
  */
-function confirmJob(claim: OperationRecord, typed: Job | undefined, options: RollingOptions): Verdict {
+function confirmJob(
+  unverifiedRecord: OperationRecord,
+  requestedJob: RollingJob | undefined,
+  options: RollingOptions,
+): RecordVerdict {
+  // `claimed` marks the record as unverified.
   if (options.abort === true) return { claimed: true }
-  const { id, wordsSha256 } = rollingArgs(claim)
-  const isRepeated =
-    typed !== undefined &&
-    checksumOf(typed.words) === wordsSha256 &&
-    isDeepStrictEqual(argumentsOf(typed), argumentsOf({ ...recordedJob(claim), words: typed.words }))
-  if (isRepeated) return { args: { id, ...typed }, finish: finishOf() }
+  const { id, wordsSha256 } = rollingArgs(unverifiedRecord)
+  const isSameJob =
+    requestedJob !== undefined &&
+    commandChecksum(requestedJob.words) === wordsSha256 &&
+    isDeepStrictEqual(
+      argumentsOf(requestedJob),
+      argumentsOf({ ...recordedJob(unverifiedRecord), words: requestedJob.words }),
+    )
+  if (isSameJob) return { args: { id, ...requestedJob }, finish: continueCommand() }
   return {
     code: 'operation-unfinished',
     lacks: [
@@ -107,16 +134,21 @@ function confirmJob(claim: OperationRecord, typed: Job | undefined, options: Rol
   }
 }
 
-export function checkSameJob(own: OperationRecord, typed: Job | undefined): Problem[] {
-  if (typed === undefined || isDeepStrictEqual(argumentsOf(typed), argumentsOf(recordedJob(own)))) return []
+/** Refuses if the command line names other work than the unfinished run. */
+export function checkSameJob(resumedRecord: OperationRecord, requestedJob: RollingJob | undefined): Problem[] {
+  if (
+    requestedJob === undefined ||
+    isDeepStrictEqual(argumentsOf(requestedJob), argumentsOf(recordedJob(resumedRecord)))
+  )
+    return []
   return refusal({
     code: 'operation-unfinished',
-    message: `an ${name} with another command or other options is unfinished`,
+    message: `an ${operationName} with another command or other options is unfinished`,
     tried: 'compare the command line with the operation record',
-    answered: `started at ${own.since} by ${own.controller}`,
+    answered: `started at ${resumedRecord.since} by ${resumedRecord.controller}`,
     next: [
-      `finish it, with the earlier command: ${finishCommand(own)}`,
-      `or cancel it, before you run another command: ${abortLine(own)}`,
+      `finish it, with the earlier command: ${finishCommand(resumedRecord)}`,
+      `or cancel it, before you run another command: ${abortLine(resumedRecord)}`,
     ],
   })
 }

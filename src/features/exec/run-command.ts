@@ -6,28 +6,28 @@ import { closeAll, connectToAll } from '#session/connect.ts'
 import { outputWriter } from '#session/host-output-session.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { hostLines, linesForPeople, linesForPrograms } from '#ui/host-lines.ts'
 import { jsonLine } from '#ui/json.ts'
 import { shellHint, withoutSudo } from './command.ts'
-import type { Job } from './rolling-job.ts'
+import type { RollingJob } from './rolling-job.ts'
 
 /** Runs the command of the user on one host, in the same way as plain `exec`, and prints its output. */
 export async function runCommand(
   session: Session,
   options: CommonOptions,
   node: Node,
-  { words, sudo }: Job,
+  { words, sudo }: RollingJob,
 ): Promise<void> {
   const { cluster, emit, signal } = session
   const { name: host } = node
   // The arguments may contain secrets, which must stay out of the log of the run.
   const what = `run ${words[0]?.split(/\s/)[0]}`
-  const colors = { stdout: await colorsOf('stdout'), stderr: await colorsOf('stderr') }
+  const colors = { stdout: await loadColorsFor('stdout'), stderr: await loadColorsFor('stderr') }
   const form = options.json === true ? linesForPrograms() : linesForPeople([...session.connections.keys()], colors)
   const write = outputWriter()
   const lines = hostLines({ hosts: [host], form, write })
-  // Every command on the connection of the session runs as root.
+  // Without --sudo, open a second connection, because the session's connection runs every command as root.
   const asUser =
     sudo || node.ssh.user === 'root'
       ? undefined

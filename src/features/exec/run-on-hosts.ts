@@ -3,21 +3,24 @@ import type { Connection, OutputStream, StreamEnd } from '#host/host.ts'
 import { commandTimeout } from '#inventory/timeouts.ts'
 import type { HostOutputSession } from '#session/host-output-session.ts'
 import { answerFailure } from '#session/print-error.ts'
-import { colorsOf, type Colors } from '#ui/colors.ts'
+import { loadColorsFor, type Colors } from '#ui/colors.ts'
 import { wordError } from '#ui/errors.ts'
 import { hostLines, linesForPeople, linesForPrograms } from '#ui/host-lines.ts'
 import { jsonLine } from '#ui/json.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
 
-/** Runs a command on all hosts and prints the output. Returns the highest exit code, with 1 for an unreachable host. */
+/**
+ * Runs the command `words` on all hosts and prints the output. Returns the highest exit code, with 1 for an unreachable
+ * host. `what` describes the command in errors, and `isJournal` says that its output is that of journalctl.
+ */
 export async function runOnHosts(
   { cluster, connections, signal, write }: HostOutputSession,
   words: readonly string[],
   { what, json, isJournal = false }: { what: string; json: boolean; isJournal?: boolean },
 ): Promise<number> {
   const hosts = [...connections.keys()]
-  const colors = { stdout: await colorsOf('stdout'), stderr: await colorsOf('stderr') }
+  const colors = { stdout: await loadColorsFor('stdout'), stderr: await loadColorsFor('stderr') }
   const lines = hostLines({ hosts, write, isJournal, form: json ? linesForPrograms() : linesForPeople(hosts, colors) })
   const outcomes = await streamAll(connections, words, {
     what,
@@ -30,7 +33,7 @@ export async function runOnHosts(
         void write('stdout', jsonLine({ type: 'exit', host, exitCode: outcome.code }, new Date()))
     },
   })
-  const code = worst([...outcomes.values()])
+  const code = highestExitCode([...outcomes.values()])
   if (!json) printOutcomes(outcomes, colors.stderr, write)
   else {
     for (const outcome of outcomes.values()) if (outcome.kind === 'failed') answerFailure(outcome.error)
@@ -45,18 +48,18 @@ function printOutcomes(
   write: HostOutputSession['write'],
 ): void {
   const errors = [...outcomes.values()].flatMap((outcome) => (outcome.kind === 'failed' ? [outcome.error] : []))
-  const expected = errors.filter((error) => error instanceof DeployError)
-  const others = errors.filter((error) => !(error instanceof DeployError))
-  const all = `${errors.length} of ${countText(outcomes.size, 'host')} did not answer`
+  const deployErrors = errors.filter((error) => error instanceof DeployError)
+  const unexpectedErrors = errors.filter((error) => !(error instanceof DeployError))
+  const headline = `${errors.length} of ${countText(outcomes.size, 'host')} did not answer`
   const texts = [
     ...outcomeLines(outcomes, colors),
-    ...(expected.length === 0 ? [] : [wordError(combineErrors(expected, all), colors)]),
-    ...others.map((error) => wordError(error, colors)),
+    ...(deployErrors.length === 0 ? [] : [wordError(combineErrors(deployErrors, headline), colors)]),
+    ...unexpectedErrors.map((error) => wordError(error, colors)),
   ]
   for (const text of texts) void write('stderr', `${text}\n`)
 }
 
-function worst(outcomes: readonly HostOutcome[]): number {
+function highestExitCode(outcomes: readonly HostOutcome[]): number {
   const codes = outcomes.map((outcome): number => {
     if (outcome.kind === 'exit') return outcome.code
     return outcome.kind === 'failed' ? exitCode.failed : exitCode.interrupted
@@ -70,17 +73,17 @@ function outcomeLines(outcomes: ReadonlyMap<string, HostOutcome>, colors: Colors
     [...outcomes].flatMap(([host, outcome]) => (outcome.kind === 'exit' ? [{ host, code: outcome.code }] : [])),
     ({ code }) => code,
   )
-  const unsure = [...outcomes].filter(([, outcome]) => outcome.kind === 'interrupted' && !outcome.ended)
+  const mayStillRun = [...outcomes].filter(([, outcome]) => outcome.kind === 'interrupted' && !outcome.ended)
   const names = (hosts: readonly string[]): string => colors.bold(cleanLine(hosts.join(', ')))
   return [
     ...[...codes]
       .filter(([code]) => code !== 0)
       .toSorted(([a], [b]) => a - b)
       .map(([code, same]) => `${colors.red('✖')} ${names(same.map(({ host }) => host))}: exit code ${code}`),
-    ...(unsure.length === 0
+    ...(mayStillRun.length === 0
       ? []
       : [
-          `${colors.yellow('!')} ${names(unsure.map(([host]) => host))}: interrupted, but the host did not confirm it: the command may still be running`,
+          `${colors.yellow('!')} ${names(mayStillRun.map(([host]) => host))}: interrupted, but the host did not confirm it: the command may still be running`,
         ]),
   ]
 }
@@ -104,14 +107,14 @@ async function streamAll(
 ): Promise<Map<string, HostOutcome>> {
   const outcomes = await Promise.all(
     [...connections].map(async ([name, connection]): Promise<[string, HostOutcome]> => {
-      const outcome = await on(name, connection)
+      const outcome = await streamOn(name, connection)
       onEnd(name, outcome)
       return [name, outcome]
     }),
   )
   return new Map(outcomes)
 
-  async function on(name: string, connection: Connection): Promise<HostOutcome> {
+  async function streamOn(name: string, connection: Connection): Promise<HostOutcome> {
     if (connection.kind === 'unreachable') return { kind: 'failed', error: connection.error }
     try {
       return await connection.host.stream(words, {
@@ -121,7 +124,7 @@ async function streamAll(
         onOutput: (stream, bytes) => onOutput(name, stream, bytes),
       })
     } catch (error) {
-      // The command had not started on this host.
+      // `stream` rejects at an abort only if the command has not started yet, so nothing is left running on this host.
       if (signal.aborted) return { kind: 'interrupted', ended: true }
       return { kind: 'failed', error: error as Error }
     }

@@ -6,12 +6,12 @@ import { commandTraits } from '#engine/command-traits.ts'
  */
 export function commandLine(command: string, args: readonly string[]): string {
   const end = args.includes('--') ? args.indexOf('--') : args.length
-  const own = args.slice(0, end)
+  const beforeDashes = args.slice(0, end)
   const { recordsOnly } = commandTraits(command)
   if (recordsOnly !== undefined)
-    return [command.split(' ')[0], ...own.filter((word) => recordsOnly.test(word)), hidden].join(' ')
-  const words = own
-    .filter((word, index) => !commonOption.test(word) && !['-i', '--inventory'].includes(own[index - 1] ?? ''))
+    return [command.split(' ')[0], ...beforeDashes.filter((word) => recordsOnly.test(word)), hidden].join(' ')
+  const words = beforeDashes
+    .filter((word, index) => !commonOption.test(word) && !['-i', '--inventory'].includes(beforeDashes[index - 1] ?? ''))
     .map((word) => (isPlain(word) ? word : hidden))
   const line = [...words, ...(end < args.length ? [hidden] : [])].join(' ')
   return line.length > longest ? `${line.slice(0, longest)}${hidden}` : line
@@ -19,7 +19,7 @@ export function commandLine(command: string, args: readonly string[]): string {
 
 const hidden = '…'
 const longest = 200
-/** These say nothing about the change. */
+/** Options that are left out of the history, because they say nothing about the change. */
 const commonOption = /^(-i.*|--inventory(=.*)?|--json|-[vy]+|--verbose|--yes|--accept-new-host-keys)$/
 
 function isPlain(word: string): boolean {

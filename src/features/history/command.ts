@@ -5,7 +5,7 @@ import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { contextOf, withSession, type Session } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { table } from '#ui/table.ts'
 import { historyPath, type HistoryEntry } from './entry.ts'
 import { mergeHistories } from './merge.ts'
@@ -33,6 +33,10 @@ export function history(options: CommonOptions & { limit: number }): Promise<Exi
   })
 }
 
+/**
+ * Reads the history file of each host. Each output begins with a line that names the run that holds the host's lock, if
+ * any.
+ */
 export async function readHistories(
   session: Session,
   limitMs?: number,
@@ -63,7 +67,7 @@ async function historyText({ entries, unread }: HistoryJson): Promise<string> {
   if (entries.length === 0 && unread.length > 0)
     return `The history on ${unread.join(', ')} is unknown. The other hosts have recorded no change.`
   if (entries.length === 0) return 'The hosts have recorded no change yet.'
-  const colors = await colorsOf('stdout')
+  const colors = await loadColorsFor('stdout')
   const styles = { paused: colors.yellow, running: colors.yellow, failed: colors.red, interrupted: colors.red }
   const columns = ['TIME (UTC)', 'ADMINISTRATOR', 'CONTROLLER', 'RESULT', 'VERSION', 'COMMAND']
   const rows = entries.map(({ time, administrator, controller, result, version, command }) => [

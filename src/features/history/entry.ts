@@ -23,11 +23,13 @@ export interface HistoryLine extends HistoryEntry {
   run: string
   /** A host keeps its history when it joins another cluster. Absent in lines of 1.3.0 and earlier. */
   cluster?: string
-  /** Of the lines of a run, the one with the highest number counts. */
+  /** Counts the lines of a run. The line with the highest number has the result. */
   number: number
 }
 
-/** Among the logs, because `down` removes the other files of the cluster, and the history must show who ran it. */
+/**
+ * The history is in /var/log, because `down` removes the cluster's other files, and the history must show who ran it.
+ */
 export function historyPath({ service }: Pick<Cluster, 'service'>): string {
   return `/var/log/etcd-deploy/${service.name}.history`
 }

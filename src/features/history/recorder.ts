@@ -26,22 +26,25 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
     command: commandLine(command, args),
     version: ownVersion(),
   }
+  // The locks that are held now. `hasBegun`: the line `running` was written through this lock.
   const locks = new Set<{ host: string; append(line: string): void; hasBegun: boolean }>()
-  const written = new Set<string>()
-  let number = 0
-  let last: Result | undefined
+  const hostsWritten = new Set<string>()
+  let lineNumber = 0
+  let lastWritten: Result | undefined
   let soFar: Result = 'done'
+  // The flag counts only before `--`. The words after that belong to the command of `exec`.
   let allowsDowntime = args.find((word) => word === '--' || word === downtimeFlag) === downtimeFlag
   const lineOf = (result: Result): string => {
-    last = result
+    lastWritten = result
     const known = {
       ...(result !== 'running' && { ended: new Date().toISOString() }),
       ...(allowsDowntime && { allowsDowntime }),
     }
-    return JSON.stringify({ ...about, ...known, number: ++number, result } satisfies HistoryLine)
+    return JSON.stringify({ ...about, ...known, number: ++lineNumber, result } satisfies HistoryLine)
   }
   return {
     path,
+    // Called when a host is locked. The returned function is called when that lock ends.
     open(host, append) {
       const lock = { host, append, hasBegun: false }
       locks.add(lock)
@@ -54,7 +57,7 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
       for (const lock of locks) {
         if (lock.hasBegun) continue
         lock.hasBegun = true
-        written.add(lock.host)
+        hostsWritten.add(lock.host)
         lock.append(lineOf('running'))
       }
     },
@@ -62,7 +65,8 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
       if (flag === downtimeFlag) allowsDowntime = true
     },
     emit(event) {
-      // An operation may take the locks several times before it ends.
+      // A resumable operation, such as `member replace`, may release the locks several times before it ends. It counts
+      // as running until the file that records it as unfinished is removed.
       if (event.type === 'record-written' && soFar !== 'paused') soFar = 'running'
       else if (event.type === 'record-removed') soFar = 'done'
       else if (event.type === 'pause') soFar = 'paused'
@@ -70,11 +74,11 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
     },
     async end(code) {
       const result = resultOf(code, soFar)
-      // A last line with `running` counts as interrupted.
-      if (last === undefined || result === (last === 'running' ? 'interrupted' : last)) return
+      // Write nothing if the last line already shows this result. A last line with `running` is read as `interrupted`.
+      if (lastWritten === undefined || result === (lastWritten === 'running' ? 'interrupted' : lastWritten)) return
       const script = { text: 'printf "%s\\n" "$2" >>"$1"', args: [path, lineOf(result)], changes: true }
       const options = { what: 'record the result', signal: AbortSignal.timeout(patienceMs), timeoutMs: patienceMs }
-      const hosts = [...written].map((name) => connections.get(name))
+      const hosts = [...hostsWritten].map((name) => connections.get(name))
       await Promise.allSettled(
         hosts.flatMap((each) => (each?.kind === 'connected' ? [each.host.run([script], options)] : [])),
       )
@@ -84,7 +88,7 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
 
 const downtimeFlag = '--allow-downtime'
 
-/** A failed run must not wait long for a host that it has lost. */
+/** Short, so that a failed run does not wait long for a host whose connection is lost. */
 const patienceMs = 3000
 
 function resultOf(code: number, soFar: Result): Result {

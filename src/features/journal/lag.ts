@@ -1,4 +1,6 @@
-/** The age from which `status` and the alerts report the journal. A restart or a busy minute must not do that. */
+/**
+ * The age from which `status` and the alerts report that the journal lags. A restart or a busy minute stays below it.
+ */
 export function allowedLagS(journalS: number): number {
   return Math.max(300, 3 * journalS)
 }

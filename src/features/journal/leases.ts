@@ -3,7 +3,9 @@ import type { KeyEvent } from '#etcd/kv/model.ts'
 /** TTLs in seconds, by the ID of the lease. */
 export type Ttls = ReadonlyMap<bigint, number>
 
-/** Follows the leases of the keys through whole revisions. Names of keys are in Latin-1. */
+/**
+ * Tracks which keys have which lease while events are replayed, in complete revisions. Names of keys are in Latin-1.
+ */
 export class LeaseUses {
   /** The first key of each lease, and its revision. */
   readonly first = new Map<bigint, { key: string; revision: number }>()
@@ -16,13 +18,14 @@ export class LeaseUses {
    */
   add(events: readonly KeyEvent[]): Map<bigint, number> {
     const ends = new Map<bigint, number>()
+    // The lease of all keys that this revision has deleted so far, if it has done nothing else.
     let ending: bigint | undefined
     for (const [index, { type, key, lease, modRevision }] of events.entries()) {
       const name = key.toString('latin1')
       const before = this.#detach(name)
       if (lease !== 0n) this.#attach(name, lease, modRevision)
-      const isFirst = events[index - 1]?.modRevision !== modRevision
-      ending = type === 'delete' && (isFirst || ending === before) ? before : undefined
+      const isFirstOfRevision = events[index - 1]?.modRevision !== modRevision
+      ending = type === 'delete' && (isFirstOfRevision || ending === before) ? before : undefined
       if (ending !== undefined && !this.#counts.has(ending) && events[index + 1]?.modRevision !== modRevision)
         ends.set(ending, modRevision)
     }
@@ -45,22 +48,23 @@ export class LeaseUses {
     const lease = this.#leaseOf.get(key)
     if (lease === undefined) return undefined
     this.#leaseOf.delete(key)
-    const left = (this.#counts.get(lease) ?? 1) - 1
-    if (left === 0) this.#counts.delete(lease)
-    else this.#counts.set(lease, left)
+    const remaining = (this.#counts.get(lease) ?? 1) - 1
+    if (remaining === 0) this.#counts.delete(lease)
+    else this.#counts.set(lease, remaining)
     return lease
   }
 }
 
-/** The TTL of a lease that no source knows, if no other lease is under its prefix. */
+/** The TTL of a lease that no source knows, if no other lease under the same prefix can serve as an example. */
 export const defaultTtlS = 60
 
 /**
  * Returns a function that guesses the TTL of a key: the median of the examples in its directory. A directory further up
- * counts only if it has examples in several parts. Otherwise a lock in `/app/locks/` would get the TTL of
+ * counts only if it has examples in several subdirectories. Otherwise a lock in `/app/locks/` would get the TTL of
  * `/app/sessions/`, and block a failover.
  */
 export function ttlGuesser(examples: Iterable<{ key: string; ttlS: number }>): (key: string) => number | undefined {
+  // For each directory: the TTLs below it, and up to two of its entries, which is enough to know that it has several.
   const under = new Map<string, { ttls: number[]; parts: Set<string>; medianS?: number | undefined }>()
   for (const { key, ttlS } of examples) {
     let part = key
@@ -75,12 +79,12 @@ export function ttlGuesser(examples: Iterable<{ key: string; ttlS: number }>): (
   return (key) => {
     const known = prefixesOf(key)
       .map((prefix) => under.get(prefix))
-      .find((each, place) => each !== undefined && (place === 0 || each.parts.size > 1))
+      .find((each, depth) => each !== undefined && (depth === 0 || each.parts.size > 1))
     return known && (known.medianS ??= known.ttls.toSorted((a, b) => a - b)[(known.ttls.length - 1) >> 1])
   }
 }
 
-/** The directories of a key, the longest first, without the root. A key in no directory has its first word. */
+/** The parent directories of a key, the longest first, without `/`. For a key in no directory, its first word. */
 export function prefixesOf(key: string): string[] {
   const start = key.slice(0, 256)
   const directories = [...start.matchAll(/(?<!^)\//g)].slice(0, 8).map(({ index }) => start.slice(0, index + 1))

@@ -1,35 +1,38 @@
-import { createWriteStream, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 
 import { renamePath } from '#base/durable-files.ts'
 import { DeployError } from '#base/errors.ts'
+import { createSecretFile, prepareSecretFile } from '#base/secret-files.ts'
 import { suggest } from '#base/suggest.ts'
 import { changeRecords } from '#etcd/snapshot/changes.ts'
 import { writeContinued } from '#etcd/snapshot/continued-file.ts'
-import { claimPart } from '#transfer/part-files.ts'
+import { reservePartFile } from '#transfer/part-files.ts'
 import { LeaseUses } from './leases.ts'
 import type { Journal } from './read/journal.ts'
-import { ttlsFor, type Guess, type TtlSearch } from './ttls.ts'
+import { findTtls, type Guess, type TtlSearch } from './ttls.ts'
 
+/** A backup (`base`), the journal of the changes after it, and the `revision` up to which to replay them. */
 export interface Replay extends TtlSearch {
-  /** Replaced if it exists. */
+  /** The snapshot to write. It is replaced if it exists. */
   file: string
   /** Receives the bytes of the changes that were read. */
   onProgress?: (done: number, total: number) => void
 }
 
 /**
- * Writes the snapshot that the cluster would have given at a later revision. The events of a watch are the records that
- * etcd stores, so no etcd takes part: it would need a round trip for each revision, and let leases expire meanwhile.
- * Returns the TTLs that it had to guess.
+ * Writes the snapshot that the cluster would have given at a later revision, and returns the TTLs that were guessed.
+ * The events of a watch are the records that etcd stores, so they are written directly. Replaying them through etcd
+ * would need a round trip for each revision, and let leases expire meanwhile.
  */
 export async function replayJournal(replay: Replay): Promise<Guess[]> {
   const { base, journal, revision, file, signal, onProgress } = replay
-  const [recorded, uses] = [new Map<bigint, number>(), new LeaseUses()]
+  const recordedTtls = new Map<bigint, number>()
+  const uses = new LeaseUses()
   async function* records(): AsyncGenerator<Buffer> {
     let doneBytes = 0
-    for await (const events of journal.events(base.revision + 1, revision, (id, ttlS) => recorded.set(id, ttlS))) {
+    for await (const events of journal.events(base.revision + 1, revision, (id, ttlS) => recordedTtls.set(id, ttlS))) {
       uses.add(events)
       const bytes = changeRecords(events)
       const share = ((events.at(-1)?.modRevision ?? revision) - base.revision) / (revision - base.revision)
@@ -38,13 +41,16 @@ export async function replayJournal(replay: Replay): Promise<Guess[]> {
       yield bytes
     }
   }
-  const { path: changes } = await claimPart(dirname(file), 'changes', false)
-  const { path: part } = await claimPart(dirname(file), 'replay', false)
+  // Two temporary files: the new records, and the finished snapshot. `false`: do not resume those of an earlier run.
+  const { path: changes } = await reservePartFile(dirname(file), 'changes', false)
+  const { path: part } = await reservePartFile(dirname(file), 'replay', false)
   try {
-    await pipeline(records, createWriteStream(changes, { mode: 0o600, flags: 'wx' }), { signal })
-    const { ttls, guesses } = await ttlsFor(replay, uses, recorded)
+    await pipeline(records, (await createSecretFile(changes)).createWriteStream(), { signal })
+    // An event has only the ID of its lease, but a snapshot needs the TTL too.
+    const { ttls, guesses } = await findTtls(replay, uses, recordedTtls)
     const result = await writeContinued({ base: base.file, changes, file: part }, { revision, ttls }, signal)
     if ('misfit' in result) throw misfit(base.file, result.misfit)
+    prepareSecretFile(file)
     renamePath(part, file)
     return guesses
   } catch (error) {

@@ -9,7 +9,10 @@ import { journalUnit, notAskedOf, notListedText, readHostJournals, type HostJour
 import { reachFrom, spansOf } from './read/spans.ts'
 import { journalFailed } from './save-now.ts'
 
-/** The journal of this cluster on all hosts together. */
+/**
+ * The journal is the record of all changes of keys that the hosts save between backups, in files called segments. This
+ * is its state in `status`, for all hosts together.
+ */
 export interface JournalStatus {
   /** The interval `backup.journal`. */
   everySeconds: number
@@ -21,7 +24,7 @@ export interface JournalStatus {
   ageSeconds: number | null
   /** True if no host has saved it for three intervals, and at least five minutes. */
   lags: boolean
-  /** True if no host has copied it for as long. False without `copyWith`. */
+  /** Like `lags`, for the off-site copies that `backup.copyWith` makes. False without that setting. */
   copyLags: boolean
   /** Revisions after the newest backup that no host has. A restore cannot go beyond them. */
   gap: { from: number; to: number } | null
@@ -77,31 +80,46 @@ function isUnknown({ time, notAsked }: JournalStatus): boolean {
 
 function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everySeconds: number): JournalStatus {
   const { cluster, observed, now } = facts
+  // If no member answers, take the ID from `formed`, the marker that a host keeps of its bootstrapped cluster.
   const clusterId = facts.clusterId ?? reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
   const segments = hosts.flatMap((host) => host.segments).filter((segment) => segment.clusterId === clusterId)
   const nowS = now.getTime() / 1000
-  // A clock that was wrong must not hide a lag.
+  // Ignore times more than 15 minutes in the future, so that a wrong clock cannot hide a lag.
   const latest = (times: readonly number[]): number => highest(times.filter((timeS) => timeS <= nowS + 900))
   const savedS = latest(segments.map(({ toMs }) => toMs / 1000))
   const copiedS = latest(hosts.map((host) => host.copiedS.get(clusterId ?? '') ?? 0))
-  // New timers need time for their first run. Without timers, `status` reports drift.
+  // A journal that was just set up does not lag, so count from the installation of its systemd unit at the earliest. A
+  // missing unit counts as installed now, because `status` reports that as drift.
   const unit = `/etc/systemd/system/${journalUnit(cluster)}`
-  const installedS = Math.min(nowS, ...reachedHosts(observed).map(([, on]) => on.files.get(unit)?.modifiedS ?? nowS))
-  // Without the ID of the cluster, only a host that was observed shows that there is no journal.
-  const telling = clusterId === undefined ? hosts.filter(({ host }) => reached(observed, host) !== undefined) : hosts
+  const installedS = Math.min(
+    nowS,
+    ...reachedHosts(observed).map(([, hostState]) => hostState.files.get(unit)?.modifiedS ?? nowS),
+  )
+  // If the cluster ID is unknown, a host that could not be observed does not prove that there is no journal.
+  const conclusiveHosts =
+    clusterId === undefined ? hosts.filter(({ host }) => reached(observed, host) !== undefined) : hosts
   const notAsked = notAskedOf(
     cluster,
     cluster.nodes.map(({ name }) => name),
-    telling,
+    conclusiveHosts,
   )
-  const isRead = notAsked.length < cluster.nodes.length
-  const isLate = (timeS: number): boolean => isRead && nowS - Math.max(timeS, installedS) > allowedLagS(everySeconds)
+  const isAnyHostRead = notAsked.length < cluster.nodes.length
+  const isLate = (timeS: number): boolean =>
+    isAnyHostRead && nowS - Math.max(timeS, installedS) > allowedLagS(everySeconds)
   const revision = highest(segments.map(({ last }) => last))
-  const backup = highest(hosts.map(({ backups }) => backups.get(clusterId ?? '') ?? 0))
-  const reach = reachFrom(spansOf(segments), backup)
-  const later = segments.filter(({ after }) => after > reach)
-  const isNew = later.every(({ fromMs }) => Math.abs(nowS - fromMs / 1000) <= allowedLagS(everySeconds))
-  const resumes = isNew && awaitsTurn(hosts, clusterId ?? '', reach) ? [] : later.map(({ after }) => after)
+  const backupRevision = highest(hosts.map(({ backups }) => backups.get(clusterId ?? '') ?? 0))
+  // A restore replays the segments on top of the newest backup, until a revision is missing. A segment that begins
+  // later (`after` is the revision before its first) shows a gap, unless it is recent and other hosts may still fill
+  // the gap.
+  const lastReplayable = reachFrom(spansOf(segments), backupRevision)
+  const laterSegments = segments.filter(({ after }) => after > lastReplayable)
+  const areLaterRecent = laterSegments.every(
+    ({ fromMs }) => Math.abs(nowS - fromMs / 1000) <= allowedLagS(everySeconds),
+  )
+  const startsAfterGap =
+    areLaterRecent && mayGapBeFilled(hosts, clusterId ?? '', lastReplayable)
+      ? []
+      : laterSegments.map(({ after }) => after)
   return {
     everySeconds,
     revision: savedS === 0 ? null : revision,
@@ -110,29 +128,32 @@ function journalStatus(facts: StatusFacts, hosts: readonly HostJournal[], everyS
     lags: isLate(savedS),
     copyLags: cluster.backup?.copyWith !== undefined && isLate(copiedS),
     gap:
-      backup === 0 || resumes.length === 0 ? null : { from: reach + 1, to: resumes.reduce((a, b) => Math.min(a, b)) },
+      backupRevision === 0 || startsAfterGap.length === 0
+        ? null
+        : { from: lastReplayable + 1, to: startsAfterGap.reduce((a, b) => Math.min(a, b)) },
     notAsked,
   }
 }
 
 /**
- * A host without a backup begins its journal at the present revision, and the others save the earlier ones when their
- * turn comes. But if one of those has skipped the revisions after `reach`, etcd no longer has them.
+ * Whether a gap after `lastReplayable` may still be filled. A host without a backup begins its journal at the present
+ * revision, and the other hosts save the earlier ones in their next run. But if one of them has failed or has already
+ * skipped these revisions, the gap stays.
  */
-function awaitsTurn(hosts: readonly HostJournal[], clusterId: string, reach: number): boolean {
+function mayGapBeFilled(hosts: readonly HostJournal[], clusterId: string, lastReplayable: number): boolean {
   const startsOf = ({ segments, backups }: HostJournal): number[] => [
     ...segments.flatMap((segment) => (segment.clusterId === clusterId ? segment.after : [])),
     ...[backups.get(clusterId) ?? []].flat(),
   ]
-  const earlier = hosts.filter((host) => startsOf(host).some((start) => start <= reach))
-  return earlier.every((host) => host.failed === undefined && highest(startsOf(host)) <= reach)
+  const hostsBeforeGap = hosts.filter((host) => startsOf(host).some((start) => start <= lastReplayable))
+  return hostsBeforeGap.every((host) => host.failed === undefined && highest(startsOf(host)) <= lastReplayable)
 }
 
 function highest(numbers: readonly number[]): number {
   return numbers.reduce((a, b) => Math.max(a, b), 0)
 }
 
-/** One failed run is no emergency: the next one catches up, and so do the other hosts. */
+/** A failed run is only a note, because the next run catches up, and so do the other hosts. */
 function warningsOf({ host, failed, notListed }: HostJournal): StatusWarning[] {
   const next = [`to try again: ${suggest`backup now --on ${host}`}`]
   if (notListed !== undefined) return [{ host, message: notListedText(notListed), next: [], severity: 'attention' }]

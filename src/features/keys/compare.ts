@@ -1,14 +1,15 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 
 import type { KeySpool, SpooledKey } from '#etcd/kv/spool.ts'
-import { usualRoot } from './kubernetes/layout.ts'
+import { defaultEtcdPrefix } from './kubernetes/layout.ts'
 import { isMarkedSince } from './kubernetes/marks.ts'
 
 /** What has happened to a key. */
 export type ChangeKind = 'deleted' | 'changed' | 'created'
 export const changeKinds: readonly ChangeKind[] = ['deleted', 'changed', 'created']
 
-export interface Difference {
+/** A key that differs between a past state and the present. It is undefined in a state that lacks it. */
+export interface KeyDifference {
   kind: ChangeKind
   key: Buffer
   past: SpooledKey | undefined
@@ -17,14 +18,23 @@ export interface Difference {
   hasLease: boolean
 }
 
-/** Lists the keys whose values differ, in their order. An object of Kubernetes counts as deleted from its mark on. */
-export async function* differences(before: KeySpool, after: KeySpool, root = usualRoot): AsyncGenerator<Difference> {
-  const [old, now] = [before.index.keys, after.index.keys]
-  const names = [...old.keys(), ...[...now.keys()].filter((name) => !old.has(name))].toSorted()
+/**
+ * Lists the keys whose values differ, in key order. A spool is a local copy of the keys at one revision. A Kubernetes
+ * object, a key below `root`, counts as deleted once it has a `deletionTimestamp`.
+ */
+export async function* differences(
+  before: KeySpool,
+  after: KeySpool,
+  root = defaultEtcdPrefix,
+): AsyncGenerator<KeyDifference> {
+  const pastKeys = before.index.keys
+  const presentKeys = after.index.keys
+  const names = [...pastKeys.keys(), ...[...presentKeys.keys()].filter((name) => !pastKeys.has(name))].toSorted()
   for (const [index, name] of names.entries()) {
-    // Signals and the keep-alives of SSH need the event loop.
+    // Yield to the event loop, which signals and SSH keep-alives need.
     if (index % 1000 === 999) await nextTurn()
-    const [past, present] = [old.get(name), now.get(name)]
+    const past = pastKeys.get(name)
+    const present = presentKeys.get(name)
     if (past && past.sizeBytes === present?.sizeBytes && before.value(past).equals(after.value(present))) continue
     const key = Buffer.from(name, 'latin1')
     const kind =

@@ -1,12 +1,12 @@
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import { task } from '#engine/task.ts'
 import {
-  readPresent,
-  sourceText,
+  readPresentKeys,
+  pastSourceText,
   withSpools,
   type MomentOptions,
   type Past,
-  type Present,
+  type PresentKeys,
   type SourceJson,
 } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -14,11 +14,11 @@ import { toExitCode } from '#session/print-error.ts'
 import { withSession } from '#session/session.ts'
 import { changeKinds, differences, type ChangeKind } from './compare.ts'
 import { keyText, valueText } from './key-text.ts'
-import { kubernetesObject, labelOf, type KubernetesObject } from './kubernetes/label.ts'
+import { kubernetesObject, keyLabel, type KubernetesObject } from './kubernetes/label.ts'
 import { findTarget } from './kubernetes/namespace.ts'
 import { withMember } from './member.ts'
 import { prefixAdvice } from './mistyped-prefix.ts'
-import { keysText, limitOf, selectionOf, targetOf, type SelectionOptions } from './selection.ts'
+import { keysText, limitOf, selectionOf, restoreTarget, type SelectionOptions } from './selection.ts'
 
 export interface DiffOptions extends CommonOptions, MomentOptions, SelectionOptions {
   values?: true
@@ -32,7 +32,7 @@ export interface KeysDiffJson {
   source: SourceJson
   /** The present revision. */
   revision: number
-  /** `leased` counts those of the three kinds that had or have a lease. */
+  /** `leased` counts the deleted, changed and created keys that had or have a lease. */
   counts: { deleted: number; changed: number; created: number; unchanged: number; leased: number }
   keys: DifferenceJson[]
 }
@@ -49,11 +49,15 @@ export interface DifferenceJson {
   values?: { past: string | null; present: string | null }
 }
 
-export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> {
+/**
+ * `keys diff`: compares the keys of a past moment with the present ones. Each state is read into a spool, which keeps
+ * the keys in memory and their values in a temporary file.
+ */
+export function keysDiff(keyArgument: string, options: DiffOptions): Promise<ExitCode> {
   return toExitCode(options, () => {
-    const selection = selectionOf(text, options)
-    const target = targetOf(selection, options)
-    const shown = {
+    const selection = selectionOf(keyArgument, options)
+    const pastMoment = restoreTarget(selection, options)
+    const outputOptions = {
       limit: limitOf(options.limit, options.json === true ? Infinity : 50),
       values: options.values,
       root: selection.root,
@@ -62,12 +66,13 @@ export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> 
       withSpools(session.state.snapshotFolder(), (newSpool) =>
         withMember(session, async (member) => {
           const search = { ...selection, session, member, newSpool }
-          const past = await findTarget(search, target)
+          const past = await findTarget(search, pastMoment)
           const diff = await task(
             session.emit,
             { id: 'compare', what: 'compare with the present keys' },
-            async (_, onKey) => diffOf(past, await readPresent(member.kv, { ...search, onKey }), shown),
+            async (_, onKey) => keysDiffOf(past, await readPresentKeys(member.kv, { ...search, onKey }), outputOptions),
           )
+          // If no key was selected, then or now, the prefix may be mistyped.
           const advice = Object.values(diff.counts).some(Boolean) ? undefined : await prefixAdvice(search)
           if (advice) session.emit({ type: 'warning', message: 'no key has this prefix', next: [advice] })
           session.answer(`${options.json === true ? JSON.stringify(diff) : diffText(diff)}\n`)
@@ -78,9 +83,13 @@ export function keysDiff(text: string, options: DiffOptions): Promise<ExitCode> 
   })
 }
 
-export async function diffOf(
+/**
+ * Compares two states. It counts all differences, but lists at most `limit` of each kind. `root` is the prefix below
+ * which Kubernetes keeps its keys.
+ */
+export async function keysDiffOf(
   { source, spool: before }: Past,
-  { revision, spool: after }: Present,
+  { revision, spool: after }: PresentKeys,
   { limit, values, root }: { root?: string; limit: number; values: true | undefined },
 ): Promise<KeysDiffJson> {
   const counts = { deleted: 0, changed: 0, created: 0, unchanged: 0, leased: 0 }
@@ -88,14 +97,17 @@ export async function diffOf(
   for await (const { kind, key, past, present, hasLease } of differences(before, after, root)) {
     if (hasLease) counts.leased++
     if (++counts[kind] > limit) continue
-    const [old, now] = [past && before.value(past), present && after.value(present)]
+    const pastValue = past && before.value(past)
+    const presentValue = present && after.value(present)
     keys.push({
       key: keyText(key),
       change: kind,
       hasLease,
       isTerminating: kind === 'deleted' && present !== undefined,
-      kubernetes: kubernetesObject(key, old ?? now, root) ?? null,
-      ...(values && { values: { past: old?.toString('base64') ?? null, present: now?.toString('base64') ?? null } }),
+      kubernetes: kubernetesObject(key, pastValue ?? presentValue, root) ?? null,
+      ...(values && {
+        values: { past: pastValue?.toString('base64') ?? null, present: presentValue?.toString('base64') ?? null },
+      }),
     })
   }
   counts.unchanged = before.index.keys.size - counts.deleted - counts.changed
@@ -104,13 +116,13 @@ export async function diffOf(
 
 export function diffText({ source, revision, counts, keys }: KeysDiffJson): string {
   const listed = changeKinds.flatMap((kind) => {
-    const own = keys.filter(({ change }) => change === kind)
-    const rest = counts[kind] - own.length
-    return [...own.flatMap(linesOf), ...(rest === 0 ? [] : [`${kind}  … and ${keysText(rest)} more (--limit)`])]
+    const ofKind = keys.filter(({ change }) => change === kind)
+    const rest = counts[kind] - ofKind.length
+    return [...ofKind.flatMap(linesOf), ...(rest === 0 ? [] : [`${kind}  … and ${keysText(rest)} more (--limit)`])]
   })
   const sums = [...changeKinds, 'unchanged' as const].map((kind) => `${keysText(counts[kind])} ${kind}`)
   const leased = counts.leased === 0 ? '' : `; keys restore leaves out ${keysText(counts.leased)} with a lease`
-  const heading = `then: ${sourceText(source)}\nnow:  revision ${revision}`
+  const heading = `then: ${pastSourceText(source)}\nnow:  revision ${revision}`
   const isEmpty = Object.values(counts).every((count) => count === 0)
   const total = isEmpty
     ? 'no such key exists, then or now: check the namespace or the prefix, in which * is no wildcard'
@@ -125,6 +137,6 @@ function linesOf({ key, change, hasLease, isTerminating, kubernetes, values }: D
       : valueText(Buffer.from(value, 'base64'))
           .split('\n')
           .map((line) => `  ${sign} ${line}`)
-  const heading = `${change}  ${labelOf(key, kubernetes)}${hasLease ? ' [lease]' : ''}${isTerminating ? ' [Terminating]' : ''}`
+  const heading = `${change}  ${keyLabel(key, kubernetes)}${hasLease ? ' [lease]' : ''}${isTerminating ? ' [Terminating]' : ''}`
   return [heading, ...valueLines('-', values?.past), ...valueLines('+', values?.present)]
 }

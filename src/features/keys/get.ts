@@ -7,13 +7,13 @@ import {
   isFile,
   readFile,
   readFrom,
-  sourceText,
+  pastSourceText,
   wantedOf,
   withSpools,
   type MomentOptions,
   type Past,
   type SourceJson,
-  type Wanted,
+  type WantedPast,
 } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
@@ -39,30 +39,36 @@ export interface KeyJson {
   kubernetes: KubernetesObject | null
 }
 
-/** Prints exactly the bytes of a value, except on a terminal. */
+/**
+ * `keys get`: prints the value that a key had at a moment, or has now. Prints exactly its bytes, except on a terminal.
+ */
 export function keysGet(text: string, options: CommonOptions & MomentOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
-    const [selection, wanted] = [selectionOf(text, { exact: true }), wantedOf(options)]
-    let found: KeyJson | undefined
+    const selection = selectionOf(text, { exact: true })
+    const wanted = wantedOf(options)
+    let result: KeyJson | undefined
     let code: ExitCode = exitCode.done
+    // A local snapshot file in `--from` needs no hosts. A spool is a temporary store for the keys that are read.
     if (wanted?.kind === 'from' && isFile(wanted))
-      found = await withSpools(tmpdir(), (newSpool) =>
+      result = await withSpools(tmpdir(), (newSpool) =>
         whileReading(wanted.from, async (onProgress) =>
           keyIn(await readFile(wanted, { ...selection, newSpool }, { onProgress }), selection),
         ),
       )
     else
       code = await withSession({ command: 'keys get', stdout: 'answer' }, options, async (session) => {
-        found = await onHosts(session, selection, wanted)
-        session.emit({ type: 'note', message: `the value at ${sourceText(found.source)}` })
+        result = await readKeyFromHosts(session, selection, wanted)
+        session.emit({ type: 'note', message: `the value at ${pastSourceText(result.source)}` })
         return exitCode.done
       })
-    if (found !== undefined) process.stdout.write(options.json === true ? `${JSON.stringify(found)}\n` : printed(found))
+    if (result !== undefined)
+      process.stdout.write(options.json === true ? `${JSON.stringify(result)}\n` : printed(result))
     return code
   })
 }
 
-function onHosts(session: Session, selection: Selection, wanted: Wanted | undefined): Promise<KeyJson> {
+/** Reads the key from the backup that `--from` names, or else at the wanted moment, by default the newest revision. */
+function readKeyFromHosts(session: Session, selection: Selection, wanted: WantedPast | undefined): Promise<KeyJson> {
   return withSpools(session.state.snapshotFolder(), async (newSpool) => {
     if (wanted?.kind === 'from') return keyIn(await readFrom(session, wanted, { ...selection, newSpool }), selection)
     return withMember(session, async (member) => {
@@ -73,15 +79,17 @@ function onHosts(session: Session, selection: Selection, wanted: Wanted | undefi
 }
 
 function keyIn({ source, spool }: Past, selection: Selection): KeyJson {
+  // The selection is exact, so its prefix is the whole key.
   const key = selection.prefix
   const spooled = spool.get(key)
   if (spooled === undefined)
     throw new DeployError({
       code: 'key-not-found',
-      message: `the key ${keyText(key)} does not exist at ${sourceText(source)}`,
+      message: `the key ${keyText(key)} does not exist at ${pastSourceText(source)}`,
       next: `to see when it has changed: ${suggest`keys log ${selection.args}`}`,
     })
-  const [value, { modRevision, hasLease }] = [spool.value(spooled), spooled]
+  const value = spool.value(spooled)
+  const { modRevision, hasLease } = spooled
   const kubernetes = kubernetesObject(key, value) ?? null
   return {
     v: 1,

@@ -2,6 +2,7 @@ import { isUtf8 } from 'node:buffer'
 
 /** Shows a key on one line, without control characters. `keyFromText` returns the same bytes for it. */
 export function keyText(key: Buffer): string {
+  // Also escape unusual spaces, and a space at either end, which a reader would not see.
   return escaped(key, /[\p{C}\p{Zl}\p{Zp}]|[^\P{Zs} ]|^ | $/gu)
 }
 

@@ -5,19 +5,21 @@ import { failedWith } from '#etcd/kv/errors.ts'
 import { readTimeline, type Serving, type Timeline } from '#features/past/api.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import type { NodeName } from '#inventory/model.ts'
-import { isHealthy, turnOf } from '#observe/members.ts'
+import { isHealthy, stopOrderOf } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import { openKv } from '#session/kv/open.ts'
 import type { Session } from '#session/session.ts'
 
 /** A connection to a healthy member. */
-export interface Member extends Serving {
+export interface MemberConnection extends Serving {
   name: NodeName
 }
 
-/** Connects to a healthy member, also of a cluster that is not converted. It spares the leader if it can. */
-export async function withMember<T>(session: Session, work: (member: Member) => Promise<T>): Promise<T> {
+/**
+ * Connects to a healthy member, a follower if possible. Also works for a cluster that etcd-deploy does not manage yet.
+ */
+export async function withMember<T>(session: Session, work: (member: MemberConnection) => Promise<T>): Promise<T> {
   const member = await connect(session)
   try {
     return await work(member)
@@ -26,18 +28,19 @@ export async function withMember<T>(session: Session, work: (member: Member) => 
   }
 }
 
-async function connect(session: Session): Promise<Member> {
+async function connect(session: Session): Promise<MemberConnection> {
   const { cluster, observed } = await observeMembers(session)
-  const healthy = reachedHosts(observed).filter(([, on]) => isHealthy(on))
+  const healthy = reachedHosts(observed).filter(([, hostState]) => isHealthy(hostState))
   if (healthy.length === 0) refuseWithoutLogin(cluster, observed)
   let failure: unknown = noMember(observed)
-  for (const [name] of healthy.toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))) {
+  for (const [name] of healthy.toSorted(([, a], [, b]) => stopOrderOf(a) - stopOrderOf(b))) {
     let kv: KvClient | undefined
     try {
       kv = await openKv({ ...session, cluster }, name)
       const { clusterId, revision } = await kv.head()
-      let read: Promise<Timeline> | undefined
-      const timeline = (): Promise<Timeline> => (read ??= readTimeline(session, { clusterId, revision }))
+      // The timeline lists the backups and saved changes on the hosts. Read it only if it is needed, and only once.
+      let cachedTimeline: Promise<Timeline> | undefined
+      const timeline = (): Promise<Timeline> => (cachedTimeline ??= readTimeline(session, { clusterId, revision }))
       return { name, kv, clusterId, revision, observed, timeline }
     } catch (error) {
       kv?.close()
@@ -50,8 +53,11 @@ async function connect(session: Session): Promise<Member> {
 }
 
 function noMember({ hosts }: ObservedState): DeployError {
-  const causes = [...hosts].map(([name, on]) => {
-    const cause = on.kind === 'reached' ? on.etcd?.trouble.trim().split('\n').at(-1) || 'not running' : on.error.message
+  const causes = [...hosts].map(([name, hostState]) => {
+    const cause =
+      hostState.kind === 'reached'
+        ? hostState.etcd?.trouble.trim().split('\n').at(-1) || 'not running'
+        : hostState.error.message
     return `${name}: ${cause}`
   })
   return new DeployError({

@@ -5,17 +5,24 @@ import { words, type Suggestion } from '#base/suggest.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { prefixRange } from '#etcd/kv/model.ts'
 import { exactTime, type Moment } from '#etcd/moment.ts'
-import { neededMoment, wantedOf, type Keys, type MomentOptions, type Search, type Wanted } from '#features/past/api.ts'
+import {
+  neededMoment,
+  wantedOf,
+  type WantedKeys,
+  type MomentOptions,
+  type PastKeySearch,
+  type WantedPast,
+} from '#features/past/api.ts'
 import { keyFromText, keyText } from './key-text.ts'
-import { marksAround } from './kubernetes/clock.ts'
-import { keyAt, namespaceKeys, namespaceName, rootArguments, usualRoot } from './kubernetes/layout.ts'
+import { timeMarksAround } from './kubernetes/clock.ts'
+import { keyAt, namespaceKeys, namespaceName, rootArguments, defaultEtcdPrefix } from './kubernetes/layout.ts'
 
 /** The keys that a command is about. */
-export interface Selection extends Keys, Pick<Search, 'marksInValues'> {
+export interface Selection extends WantedKeys, Pick<PastKeySearch, 'marksInValues'> {
   prefix: Buffer
-  /** The arguments that select these keys again. */
+  /** The arguments that select the same keys, for a command that is suggested to the user. */
   args: Suggestion
-  /** The prefix of kube-apiserver. */
+  /** kube-apiserver's `--etcd-prefix`, with a slash at both ends. */
   root: string
   namespace?: string
 }
@@ -26,18 +33,26 @@ export interface SelectionOptions {
   etcdPrefix?: string | undefined
 }
 
-export type KeySearch = Search & Selection
+/** A selection of keys, with the means to read their past. */
+export type KeySearch = PastKeySearch & Selection
 
 /** A moment, or the state just before the last deletion of a namespace. */
-export type Target = Wanted | { kind: 'deletion'; namespace: string }
+export type RestoreTarget = WantedPast | { kind: 'deletion'; namespace: string }
 
-export function selectionOf(text: string, { exact, namespace, etcdPrefix = usualRoot }: SelectionOptions): Selection {
+/** Turns the prefix on the command line (`text`) or `--namespace` into the keys to read. */
+export function selectionOf(
+  text: string,
+  { exact, namespace, etcdPrefix = defaultEtcdPrefix }: SelectionOptions,
+): Selection {
   // kube-apiserver cleans its prefix in the same way.
   const root = posix.join('/', keyFromText(etcdPrefix).toString('latin1'), '/')
   const common = {
     root,
+    // Kubernetes changes an object before it deletes it. For the keys in `traced`, earlier values are kept too, so that
+    // the state from before the deletion can be found.
     traced: prefixRange(keyAt(root, '')),
-    marksInValues: (kv: KvClient, timeMs: number) => marksAround(kv, root, timeMs),
+    // Finds the revisions around a time from the timestamps in Kubernetes objects.
+    marksInValues: (kv: KvClient, timeMs: number) => timeMarksAround(kv, root, timeMs),
   }
   if (namespace !== undefined) {
     if (text !== '')
@@ -54,12 +69,15 @@ export function selectionOf(text: string, { exact, namespace, etcdPrefix = usual
   }
   const prefix = keyFromText(text)
   if (exact === true && prefix.length === 0) throw usageError('the key is empty')
-  // A word that begins with a hyphen would be an option.
+  // Escape a leading hyphen, or the prefix would be taken for an option.
   const args = words`${text !== '' && keyText(prefix).replace(/^-/, String.raw`\x2d`)} ${exact === true && '--exact'} ${rootArguments(root)}`
   return { ...common, prefix, range: exact === true ? { key: prefix } : prefixRange(prefix), args }
 }
 
-export function targetOf({ namespace }: Selection, options: MomentOptions): Target {
+/**
+ * The state to restore. The user must name a moment, except with `--namespace`, which defaults to before its deletion.
+ */
+export function restoreTarget({ namespace }: Selection, options: MomentOptions): RestoreTarget {
   return namespace === undefined ? neededMoment(options) : (wantedOf(options) ?? { kind: 'deletion', namespace })
 }
 
@@ -69,12 +87,13 @@ export function momentIn(text: string | undefined, flag: string): Moment | undef
   return /^\d{1,15}$/.test(text) ? { kind: 'revision', revision: Number(text) } : exactTime(text, flag, Date.now())
 }
 
-/** Shortens a list of lines. `count`: the length of the whole list. */
-export function firstOf(lines: readonly string[], most: number, count = lines.length): string[] {
-  const first = lines.slice(0, most)
+/** Shortens a list to `limit` lines, followed by "and N more". Pass `count` if `lines` is incomplete already. */
+export function firstOf(lines: readonly string[], limit: number, count = lines.length): string[] {
+  const first = lines.slice(0, limit)
   return count > first.length ? [...first, `and ${(count - first.length).toLocaleString('en-US')} more`] : first
 }
 
+/** Parses the value of `--limit`. `otherwise` is the default. */
 export function limitOf(text: string | undefined, otherwise: number): number {
   if (text === undefined) return otherwise
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text)

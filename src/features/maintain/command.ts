@@ -14,9 +14,9 @@ import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { jsonText } from '#ui/json.ts'
 import { dueLines, dueWork, withoutUnapplied, type Due } from './due.ts'
-import { findingsOf, lastingWarnings, type Facts, type MaintainFinding } from './findings.ts'
+import { findingsOf, lastingWarnings, type MaintenanceFacts, type MaintainFinding } from './findings.ts'
 import { intervalText, longestRunS } from './interval.ts'
-import { newestRecord, nextRecord, writeRecord, type LastRun } from './last-run.ts'
+import { newestRecord, nextRecord, writeLastRun, type LastRun } from './last-run.ts'
 import { proveAccess, proveSigner } from './prove.ts'
 
 export interface MaintainOptions extends CommonOptions {
@@ -26,7 +26,9 @@ export interface MaintainOptions extends CommonOptions {
   every?: number
 }
 
-/** The line of `maintain --json` before `run-end`. A run that gives way to another one has none. */
+/**
+ * The result that `maintain --json` prints before its last event. It is omitted if another run has locked the cluster.
+ */
 export interface MaintainJson {
   v: 1
   type: 'maintain'
@@ -37,15 +39,19 @@ export interface MaintainJson {
   status: ClusterStatus
 }
 
+/**
+ * Does the routine work that is due: renews certificates, delivers them to clients, and defragments. It is meant for a
+ * timer, so it follows the inventory that was applied last, not local edits.
+ */
 export async function maintain(options: MaintainOptions): Promise<ExitCode> {
   if (options.every !== undefined) limitTime(longestRunS(options.every))
-  const first = await withApplied(options)
-  return first.isOutdated ? (await withApplied(options)).code : first.code
+  const first = await runWithAppliedInventory(options)
+  return first.isOutdated ? (await runWithAppliedInventory(options)).code : first.code
 }
 
 /**
- * Limits the duration of the run, as cron and the timers of etcd-deploy 1.0 do not. The first signal stops the run
- * cleanly, and the second one immediately.
+ * Ends a run that takes too long, because neither cron nor the timers that etcd-deploy 1.0 has installed do so. A first
+ * SIGTERM stops the run cleanly; a second one, a minute later, stops it immediately.
  */
 function limitTime(seconds: number): void {
   const stop = (): boolean => process.kill(process.pid, 'SIGTERM')
@@ -56,10 +62,14 @@ function limitTime(seconds: number): void {
   }, seconds * 1000).unref()
 }
 
-/** `isOutdated`: the hosts had a newer shared state with another inventory, so the session may have the wrong hosts. */
-async function withApplied(options: MaintainOptions): Promise<{ code: ExitCode; isOutdated: boolean }> {
+/**
+ * Runs with the inventory that was applied last. Opening the session may fetch a newer one, which another controller
+ * has stored on the hosts. The session may then have the wrong hosts, so `isOutdated` tells the caller to run again.
+ */
+async function runWithAppliedInventory(options: MaintainOptions): Promise<{ code: ExitCode; isOutdated: boolean }> {
   let local: Cluster
   let isOutdated = false
+  // Gives the session the applied inventory, and keeps the one from the local file in `local`.
   const adapt = async ({ cluster, state }: LocalCluster): Promise<Cluster> => {
     local = cluster
     return { ...(await appliedCluster(cluster, await state.openPki())).cluster, isMaintained: true }
@@ -68,7 +78,7 @@ async function withApplied(options: MaintainOptions): Promise<{ code: ExitCode; 
   const command = options.dryRun === true ? 'maintain --dry-run' : 'maintain'
   const about = { command, silentUnlessChanging, isUnattended: true, adapt } as const
   const code = await withSession(about, options, async (session) => {
-    const store = await formedStore(session)
+    const store = await openBootstrappedStore(session)
     const { cluster, isRecorded } = await appliedCluster(local, store)
     isOutdated = !describeSame(cluster, session.cluster)
     return isOutdated ? exitCode.done : maintainCluster(session, options, { local, store, isRecorded })
@@ -82,60 +92,78 @@ async function maintainCluster(
   { local, store, isRecorded }: { local: Cluster; store: PkiStore; isRecorded: boolean },
 ): Promise<ExitCode> {
   const { cluster, emit } = session
-  const [before, another] = await Promise.all([currentStatus(session, options, 'maintain'), liveRun(session)])
-  const renewed = isRecorded ? cluster : withoutUnapplied(cluster, before)
-  const due = dueWork(renewed, store, before)
-  const lines = dueLines(due)
+  const [before, concurrentRun] = await Promise.all([currentStatus(session, options, 'maintain'), liveRun(session)])
+  // If `pki/` has no record of the applied inventory, `cluster` comes from the local file. Then leave out the parts
+  // that may not have been applied yet.
+  const clusterToRenew = isRecorded ? cluster : withoutUnapplied(cluster, before)
+  const due = dueWork(clusterToRenew, store, before)
+  const dueTexts = dueLines(due)
   if (options.dryRun === true) {
+    // A dry run tests that a real run would have the access that it needs.
     await proveAccess(session, store, before)
     if (options.trySigner === true) await proveSigner(session, store, before)
-    for (const line of lines) emit({ type: 'note', message: `due: ${line}` })
-    if (lines.length === 0) emit({ type: 'note', message: 'nothing is due' })
+    for (const line of dueTexts) emit({ type: 'note', message: `due: ${line}` })
+    if (dueTexts.length === 0) emit({ type: 'note', message: 'nothing is due' })
+    // `left` is the work that this dry run leaves undone, which must not be reported as a problem.
     return report(session, options, due, { ...before, cluster, local, left: due })
   }
 
-  const record = async (result: LastRun['result']): Promise<void> => {
+  const recordRun = async (result: LastRun['result']): Promise<void> => {
     const run = { result, everyS: options.every, isByHand: process.stdin.isTTY }
-    const failed = await writeRecord(session, nextRecord(newestRecord(cluster, before.observed), run))
-    if (failed.length > 0) emit({ type: 'warning', host: failed.join(', '), message: 'this run could not be recorded' })
+    const unwrittenHosts = await writeLastRun(session, nextRecord(newestRecord(cluster, before.observed), run))
+    if (unwrittenHosts.length > 0)
+      emit({ type: 'warning', host: unwrittenHosts.join(', '), message: 'this run could not be recorded' })
   }
-  const errors = another === undefined ? await doWork(session, options, renewed, due) : [another]
-  const [locked] = errors
-  if (locked?.code === 'cluster-locked' || locked?.code === 'state-changed') {
-    await record('locked')
-    if (lines.length > 0) throw locked
+  const errors = concurrentRun === undefined ? await doWork(session, options, clusterToRenew, due) : [concurrentRun]
+  const [firstError] = errors
+  // Another run is changing the cluster, or has just done so. That is a failure only if work is due.
+  if (firstError?.code === 'cluster-locked' || firstError?.code === 'state-changed') {
+    await recordRun('locked')
+    if (dueTexts.length > 0) throw firstError
     emit({ type: 'note', message: 'another run is changing this cluster, and nothing is due' })
     return exitCode.done
   }
 
-  const after = lines.length === 0 ? before : await currentStatus(session, options, 'maintain')
+  const after = dueTexts.length === 0 ? before : await currentStatus(session, options, 'maintain')
   // The run does not fail if certificates wait for a person to sign them or to update `tls.signer`.
-  const requests = errors.filter(({ code }) => code === 'certificates-requested')
-  const [failure, ...further] = errors.filter((error) => !requests.includes(error) && error.code !== 'signer-outdated')
+  const awaitingSignature = errors.filter(({ code }) => code === 'certificates-requested')
+  const [failure, ...furtherFailures] = errors.filter(
+    (error) => !awaitingSignature.includes(error) && error.code !== 'signer-outdated',
+  )
   const facts = { ...after, cluster, local, isByHand: process.stdin.isTTY }
-  const code = report(session, options, due, facts, [...requests, ...further].flatMap(asFindings))
-  await record(failure !== undefined ? 'failed' : code === exitCode.done ? 'done' : 'attention')
+  const code = report(session, options, due, facts, [...awaitingSignature, ...furtherFailures].flatMap(asFindings))
+  await recordRun(failure !== undefined ? 'failed' : code === exitCode.done ? 'done' : 'attention')
   if (failure !== undefined) throw failure
   return code
 }
 
 type Failure = DeployError | DeployErrors
 
-/** A failed delivery does not hold up the defragmentation, which checks the members itself. */
-async function doWork(given: Session, options: MaintainOptions, renewed: Cluster, due: Due): Promise<Failure[]> {
-  // The only question for `--yes` is whether a member that serves its previous certificate may restart.
+/**
+ * Renews, delivers and defragments, and returns the failures instead of throwing them. A failed delivery does not hold
+ * up the defragmentation, which checks the members itself.
+ */
+async function doWork(
+  originalSession: Session,
+  options: MaintainOptions,
+  clusterToRenew: Cluster,
+  due: Due,
+): Promise<Failure[]> {
+  // Nobody is there to answer, so behave as with `--yes`. The only such question here is whether a member that still
+  // serves its previous certificate may restart.
   const confirm = (_: string, flag: string): Promise<boolean> => Promise.resolve(flag === '--yes')
-  const session = { ...given, ask: { ...given.ask, confirm } }
+  const session = { ...originalSession, ask: { ...originalSession.ask, confirm } }
   const failures: Failure[] = []
   const attempt = (work: Promise<unknown>): Promise<unknown> =>
     work.catch((error: unknown) => {
       if (session.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
       failures.push(error)
     })
-  const renewing = { ...session, cluster: renewed }
-  const again = suggest`maintain`
+  const renewing = { ...session, cluster: clusterToRenew }
+  const retryCommand = suggest`maintain`
+  // A renewal includes the deliveries.
   if (due.renew.length > 0) await attempt(renewDue(renewing, options))
-  else if (due.deliver.length > 0) await attempt(deliver(renewing, options, 'failures', again))
+  else if (due.deliver.length > 0) await attempt(deliver(renewing, options, 'failures', retryCommand))
   if (due.defragment.length > 0) await attempt(defragmentUnused(session, due.defragment))
   return failures
 }
@@ -144,7 +172,7 @@ function report(
   session: Session,
   options: MaintainOptions,
   due: Due,
-  facts: Facts,
+  facts: MaintenanceFacts,
   more: MaintainFinding[] = [],
 ): ExitCode {
   const { status } = facts
@@ -153,6 +181,7 @@ function report(
   const output: MaintainJson = { v: 1, type: 'maintain', due, findings, status }
   if (options.json === true) session.answer(`${jsonText(output)}\n`)
   if (status.exitCode === exitCode.failed) return exitCode.failed
+  // Exit code 4 means that something needs a person.
   return findings.length > 0 ? exitCode.differs : exitCode.done
 }
 
@@ -160,8 +189,9 @@ function asFindings(failure: Failure): MaintainFinding[] {
   return (failure instanceof DeployErrors ? failure.problems : [failure]).map(warningOf)
 }
 
-async function formedStore({ cluster, state }: Session): Promise<PkiStore> {
+async function openBootstrappedStore({ cluster, state }: Session): Promise<PkiStore> {
   const store = await state.openPkiToSign()
+  // `formed` is the record in `pki/` that the cluster has been bootstrapped.
   if (store?.records.formed !== undefined) return store
   throw refusedError({
     message: `${cluster.pki.dir} knows no running cluster ${cluster.name}, so nothing can be maintained`,

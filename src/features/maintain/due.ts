@@ -4,9 +4,9 @@ import type { CurrentStatus } from '#features/status/api.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { PkiStore } from '#pki/store.ts'
 
-/** The work of one run. */
+/** The work that is due in one run of `maintain`. */
 export interface Due {
-  /** Such as `node1 (server)`. */
+  /** The certificates to renew, such as `node1 (server)`. */
   renew: string[]
   /** The clients whose machines lack the newest files, such as `patroni on db1`. */
   deliver: string[]
@@ -45,10 +45,11 @@ export function dueLines(due: Due): string[] {
  */
 export function withoutUnapplied(cluster: Cluster, { status }: CurrentStatus): Cluster {
   const deliveries = cluster.deliveries?.filter(({ client, machine, directory }) => {
-    const found = status.deliveries?.find(
+    const delivery = status.deliveries?.find(
       (each) => each.client === client && each.host === machine.name && each.directory === directory,
     )
-    return found !== undefined && (found.notAfter !== null || found.notSeen !== null)
+    // Keep it if the machine has a certificate (`notAfter`), or may have one because it could not be read (`notSeen`).
+    return delivery !== undefined && (delivery.notAfter !== null || delivery.notSeen !== null)
   })
   return { ...cluster, tls: { ...cluster.tls, revoked: [] }, ...(deliveries && { deliveries }) }
 }

@@ -8,7 +8,7 @@ import { describeSame } from '#session/applied.ts'
 import { noColors } from '#ui/colors.ts'
 import { deliveryName, type Due } from './due.ts'
 
-/** Something that needs a person. */
+/** A problem that the scheduled command `maintain` cannot fix itself, so that it needs a person. */
 export interface MaintainFinding {
   /** See docs/troubleshooting.md. Absent if the condition has no code of its own. */
   code?: string | undefined
@@ -17,24 +17,31 @@ export interface MaintainFinding {
   next: string[]
 }
 
-export interface Facts extends CurrentStatus {
-  /** The inventory that was applied last, and the local one. */
+export interface MaintenanceFacts extends CurrentStatus {
+  /** The inventory that was applied to the cluster last, with which `maintain` works. */
   cluster: Cluster
+  /** The inventory file on this machine. */
   local: Cluster
-  /** The work that a dry run leaves, which needs no person. */
+  /** The due work that a dry run skips. A real run would do it, so it is no finding. */
   left?: Due
-  /** A person has started this run, so it does not count as a schedule. */
+  /** A person has started this run, so it does not show that `maintain` is scheduled. */
   isByHand?: boolean
 }
 
-/** Returns what gives `status` an exit code, and what only `maintain` can know. */
-export function findingsOf(facts: Facts): MaintainFinding[] {
+/**
+ * Returns the problems for which `status` exits with a code other than 0, and those that only `maintain` can detect.
+ */
+export function findingsOf(facts: MaintenanceFacts): MaintainFinding[] {
+  // Set if this controller cannot sign certificates, because only another one's inventory names the signing program.
   const { unusable } = facts.cluster.pki.signer ?? {}
-  return [...(unusable === undefined ? [] : [unusable]), ...ofStatus(facts), ...notApplied(facts)]
+  return [...(unusable === undefined ? [] : [unusable]), ...statusFindings(facts), ...notApplied(facts)]
 }
 
-/** These warnings leave the exit code at 0, as in `status`: a team may have reasons to keep a release for months. */
-export function lastingWarnings(facts: Facts): MaintainFinding[] {
+/**
+ * Warnings about known bugs of the etcd release and about defragmentation. Unlike findings, they leave the exit code at
+ * 0, as in `status`: a team may have reasons to keep a release for months.
+ */
+export function lastingWarnings(facts: MaintenanceFacts): MaintainFinding[] {
   const { cluster, observed } = facts
   const problems = [
     ...releaseProblems(cluster.version, observed, cluster.auth),
@@ -43,16 +50,22 @@ export function lastingWarnings(facts: Facts): MaintainFinding[] {
   return [...problems.map(({ error }) => warningOf(error)), ...notDefragmented(facts)]
 }
 
-/** Leaves out the notes of `status`. One about a slow disk may last for years, and would be reported every night. */
-function ofStatus({ status, sections, left, isByHand }: Facts): MaintainFinding[] {
-  // A run is recorded only after it has read the status.
-  const endedByThisRun = new Set([
+/**
+ * The problems and warnings of `status`, without its notes: one about a slow disk may last for years, and would be
+ * reported every night.
+ */
+function statusFindings({ status, sections, left: skippedWork, isByHand }: MaintenanceFacts): MaintainFinding[] {
+  // This run resolves these warnings. They still appear because the run is recorded only after it has read the status.
+  const resolvedByThisRun = new Set([
     'maintain-stopped',
     'maintain-failed',
     ...(isByHand === true ? [] : ['maintain-not-scheduled']),
   ])
-  const warnings = status.warnings.filter(({ code = '', severity }) => severity !== 'note' && !endedByThisRun.has(code))
-  const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), left), warnings }
+  const warnings = status.warnings.filter(
+    ({ code = '', severity }) => severity !== 'note' && !resolvedByThisRun.has(code),
+  )
+  // Report nothing if `status` would succeed without the parts that do not concern this run.
+  const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), skippedWork), warnings }
   if (exitCodeFor(remaining, sections) === 0) return []
   return [
     ...fromLines(problemLines(remaining, noColors, sections)),
@@ -61,23 +74,27 @@ function ofStatus({ status, sections, left, isByHand }: Facts): MaintainFinding[
 }
 
 /**
- * A scheduled run does not need the passwords of etcd's users, and should not have them. It still reports if the users
- * could not be read at all.
+ * Hides that the passwords of etcd's users were not checked, as a scheduled run should not have them. If the users
+ * could not be read at all (`enabled` is null), that is still reported.
  */
 function withoutUncheckedPasswords(status: ClusterStatus): ClusterStatus {
   const { auth } = status
   return auth === undefined || auth.enabled === null ? status : { ...status, auth: { ...auth, notChecked: [] } }
 }
 
-/** A dry run has named these as due already. Files that a delivery refuses to replace still need a person. */
-function withoutDueDeliveries(status: ClusterStatus, left: Due | undefined): ClusterStatus {
+/**
+ * A delivery copies the certificate of a client to its machine. Hides those that a dry run has already listed as due,
+ * except where a file there would not be replaced, which needs a person.
+ */
+function withoutDueDeliveries(status: ClusterStatus, skippedWork: Due | undefined): ClusterStatus {
   const deliveries = status.deliveries?.filter(
-    (each) => left?.deliver.includes(deliveryName(each)) !== true || each.differs?.endsWith('is not replaced') === true,
+    (each) =>
+      skippedWork?.deliver.includes(deliveryName(each)) !== true || each.differs?.endsWith('is not replaced') === true,
   )
   return { ...status, ...(deliveries && { deliveries }) }
 }
 
-/** `status` marks the first line of a problem, and indents the others. */
+/** Parses the text of `status`, in which a problem begins with a symbol, and its advice is indented below it. */
 function fromLines(lines: readonly string[]): MaintainFinding[] {
   const findings: MaintainFinding[] = []
   for (const line of lines) {
@@ -87,7 +104,7 @@ function fromLines(lines: readonly string[]): MaintainFinding[] {
   return findings
 }
 
-function notApplied({ cluster, local }: Facts): MaintainFinding[] {
+function notApplied({ cluster, local }: MaintenanceFacts): MaintainFinding[] {
   if (describeSame(cluster, local)) return []
   return [
     {
@@ -98,8 +115,8 @@ function notApplied({ cluster, local }: Facts): MaintainFinding[] {
   ]
 }
 
-function notDefragmented({ observed, left }: Facts): MaintainFinding[] {
-  const names = mostlyUnused(observed).filter((name) => left?.defragment.includes(name) !== true)
+function notDefragmented({ observed, left: skippedWork }: MaintenanceFacts): MaintainFinding[] {
+  const names = mostlyUnused(observed).filter((name) => skippedWork?.defragment.includes(name) !== true)
   if (names.length === 0) return []
   return [
     {

@@ -17,14 +17,14 @@ export const intervals = [
 ]
 
 /**
- * Returns the interval for certificates with this lifetime. A renewal is due at a third of it, and `status` warns at a
- * quarter: two runs fit in between, and eight before the expiry.
+ * Returns the interval for certificates with this lifetime. A renewal is due when a third of it remains, and `status`
+ * warns when a quarter remains: two runs fit in between, and eight before the expiry.
  */
 export function intervalFor(lifetimeS: number | null): number {
   return intervals.findLast((each) => each <= (lifetimeS ?? Infinity) / 24) ?? 10
 }
 
-/** A single failed run could let the certificates expire. */
+/** Whether the interval is so long that a single failed run could let the certificates expire. */
 export function isTooSlow(everyS: number, lifetimeS: number | null): boolean {
   return lifetimeS !== null && everyS > lifetimeS / 6
 }

@@ -6,7 +6,7 @@ import { layoutOf } from '#deployed/layout.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Script } from '#host/host.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { parseJson, values as is } from '#observe/parse/values.ts'
+import { parseJson, hostValueSchemas as is } from '#observe/parse/values.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { dayS } from './interval.ts'
@@ -16,7 +16,7 @@ export interface LastRun {
   time: string
   administrator: string
   controller: string
-  /** `attention`: it has reported something that needs a person. `locked`: it gave way to another run. */
+  /** `attention`: it has reported something that needs a person. `locked`: another run held the lock. */
   result: 'done' | 'attention' | 'locked' | 'failed'
 }
 
@@ -33,7 +33,9 @@ export interface RunRecord {
   schedule: Schedule | null
 }
 
-/** A host that was away has an older record, and a new member has none. */
+/**
+ * Returns the newest record of all hosts, as a host that was unreachable has an older one, and a new member has none.
+ */
 export function newestRecord(cluster: Cluster, observed: ObservedState): RunRecord | undefined {
   const path = layoutOf(cluster).maintained
   return reachedHosts(observed)
@@ -42,7 +44,10 @@ export function newestRecord(cluster: Cluster, observed: ObservedState): RunReco
     .at(-1)
 }
 
-/** A record dated far in the future ranks last. Otherwise one host could hide for ever that the schedule stopped. */
+/**
+ * Newer records rank higher, but one that is dated more than a day ahead ranks lowest. Otherwise one host could hide
+ * for ever that the schedule has stopped.
+ */
 function rankOf({ lastRun, schedule }: RunRecord): number {
   const isAhead = [lastRun, schedule ?? lastRun].some(({ time }) => Date.parse(time) > Date.now() + dayS * 1000)
   return isAhead ? 0 : Date.parse(lastRun.time)
@@ -62,20 +67,24 @@ export function nextRecord(
   return { lastRun, schedule: { ...run, everySeconds: everyS ?? before?.schedule?.everySeconds ?? dayS } }
 }
 
-/** Needs no lock, as the file is replaced whole. Returns the hosts on which it has failed. */
-export function writeRecord(session: Session, record: RunRecord): Promise<string[]> {
+/**
+ * Writes the record to all hosts. Needs no lock, as the file is replaced whole. Returns the hosts on which it has
+ * failed.
+ */
+export function writeLastRun(session: Session, record: RunRecord): Promise<string[]> {
   const { maintained, formed } = layoutOf(session.cluster)
+  // Write only on hosts that have the marker of a bootstrapped cluster (`formed`).
   const text = '[ ! -e "$2" ] || { printf "%s\\n" "$3" >"$1.new" && move_file "$1.new" "$1"; }'
-  return onAll(session, 'record the run', { text, args: [maintained, formed, JSON.stringify(record)] })
+  return runOnAllHosts(session, 'record the run', { text, args: [maintained, formed, JSON.stringify(record)] })
 }
 
 /** Returns the hosts on which it has failed. */
 export function removeRecord(session: Session): Promise<string[]> {
   const script = { text: 'rm -f -- "$1"', args: [layoutOf(session.cluster).maintained] }
-  return onAll(session, 'remove the record of maintain', script)
+  return runOnAllHosts(session, 'remove the record of maintain', script)
 }
 
-async function onAll(session: Session, what: string, script: Script): Promise<string[]> {
+async function runOnAllHosts(session: Session, what: string, script: Script): Promise<string[]> {
   const { connections, signal, timeoutMs } = contextOf(session)
   const failed = [...connections].map(async ([name, connection]) => {
     if (connection.kind !== 'connected') return [name]

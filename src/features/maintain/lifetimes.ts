@@ -3,7 +3,7 @@ import { usableClients } from '#desired/revoked-clients.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { certificatesOnDisk } from '#observe/member-certificates.ts'
 import type { Certificate } from '#pki/certificate.ts'
-import { newestOf } from '#pki/client-files.ts'
+import { newestClientLeaf } from '#pki/client-files.ts'
 import { lifetimeMs } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusFacts } from '#session/status-section.ts'
@@ -19,20 +19,22 @@ export interface Lifetime {
 export function memberLifetimes(facts: StatusFacts): Lifetime[] {
   const { cluster } = facts
   if (cluster.tls.mode === 'off') return []
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const onHosts = (path: string): Certificate[][] =>
     cluster.nodes.map(({ name }) => certificatesOnDisk(facts, name, path))
-  const cas = [at.clientCa, at.peerCa].flatMap(onHosts).flat()
-  return Object.entries({ server: at.serverCert, peer: at.peerCert, admin: at.adminCert }).flatMap(([use, path]) => {
-    const leaves = onHosts(path).flatMap((chain) => chain.slice(0, 1))
-    return shortest(use, leaves, cas)
-  })
+  const cas = [layout.clientCa, layout.peerCa].flatMap(onHosts).flat()
+  return Object.entries({ server: layout.serverCert, peer: layout.peerCert, admin: layout.adminCert }).flatMap(
+    ([use, path]) => {
+      const leaves = onHosts(path).flatMap((chain) => chain.slice(0, 1))
+      return shortest(use, leaves, cas)
+    },
+  )
 }
 
 export function clientLifetimes({ tls }: Cluster, store: PkiStore | undefined): Lifetime[] {
   if (store === undefined || tls.mode === 'off') return []
   return usableClients(store).flatMap((name) => {
-    const certificate = newestOf(store, name)?.certificate
+    const certificate = newestClientLeaf(store, name)?.certificate
     return certificate === undefined ? [] : shortest(`client ${name}`, [certificate], store.cas())
   })
 }
@@ -44,8 +46,8 @@ export function shortestRenewed({ tls }: Cluster, lifetimes: readonly Lifetime[]
   return all.length === 0 ? null : Math.min(...all)
 }
 
-/** A certificate that ends with its CA was cut short, and no schedule can help it. */
+/** Ignores certificates that expire with their CA: they were shortened, and no schedule can extend them. */
 function shortest(use: string, leaves: readonly Certificate[], cas: readonly Certificate[]): Lifetime[] {
-  const whole = leaves.filter(({ notAfter }) => cas.every((ca) => ca.notAfter.getTime() !== notAfter.getTime()))
-  return whole.length === 0 ? [] : [{ use, seconds: Math.min(...whole.map(lifetimeMs)) / 1000 }]
+  const fullLength = leaves.filter(({ notAfter }) => cas.every((ca) => ca.notAfter.getTime() !== notAfter.getTime()))
+  return fullLength.length === 0 ? [] : [{ use, seconds: Math.min(...fullLength.map(lifetimeMs)) / 1000 }]
 }

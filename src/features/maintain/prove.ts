@@ -2,7 +2,7 @@ import { combineErrors, DeployError } from '#base/errors.ts'
 import { allSignedBy } from '#features/certificates/api.ts'
 import type { CurrentStatus } from '#features/status/api.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
 import type { Session } from '#session/session.ts'
 
 /**
@@ -14,12 +14,14 @@ export async function proveAccess(
   store: PkiStore,
   { status, observed }: CurrentStatus,
 ): Promise<void> {
-  const ofHosts = [...observed.hosts].flatMap(([host, on]) => {
-    if (on.kind !== 'unreachable') return []
-    return on.error instanceof DeployError ? on.error : new DeployError({ host, message: on.error.message })
+  const hostErrors = [...observed.hosts].flatMap(([host, hostState]) => {
+    if (hostState.kind !== 'unreachable') return []
+    return hostState.error instanceof DeployError
+      ? hostState.error
+      : new DeployError({ host, message: hostState.error.message })
   })
-  const ofMachines = (status.deliveries ?? []).flatMap(({ client, host, notSeen }) =>
-    notSeen === null || ofHosts.some((error) => error.host === host)
+  const deliveryErrors = (status.deliveries ?? []).flatMap(({ client, host, notSeen }) =>
+    notSeen === null || hostErrors.some((error) => error.host === host)
       ? []
       : new DeployError({
           host,
@@ -27,10 +29,10 @@ export async function proveAccess(
           next: `check the machine, and tls.clients.${client}.deliver`,
         }),
   )
-  const errors = [...ofHosts, ...ofMachines]
+  const errors = [...hostErrors, ...deliveryErrors]
   if (errors.length > 0) throw combineErrors(errors, `${errors.length} logins failed`)
   if (cluster.tls.mode === 'off') return
-  refuseUnwritable(store.folder, 'certificates')
+  refuseUnwritablePki(store.folder, 'certificates')
   await store.proveKey()
 }
 

@@ -11,7 +11,9 @@ import { whyScheduleIsNeeded } from './needs-schedule.ts'
 export interface MaintenanceStatus {
   /** Null if no host has recorded a run of `maintain`. */
   lastRun: (LastRun & { ageSeconds: number }) | null
-  /** Null if only people have run it. */
+  /**
+   * Null if it has only been run by hand. `stopped`: a run is overdue. `tooSlow`: it runs too seldom for `lifetimes`.
+   */
   schedule: (Schedule & { stopped: boolean; tooSlow: boolean }) | null
   lifetimes: Lifetime[]
   /** The interval that suits these lifetimes. */
@@ -22,13 +24,18 @@ interface Json {
   maintenance?: MaintenanceStatus
 }
 
+/**
+ * The section of `status` about `maintain`, the scheduled command that renews certificates: when it last ran, and
+ * whether it runs often enough for their lifetimes. It has details only if `maintain` renews this cluster's
+ * certificates or an external CA decides their lifetime, which is what `followsLifetime` tests.
+ */
 export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
   read: ({ cluster }, pki, observed) =>
     Promise.resolve(followsLifetime({ cluster, observed }) ? clientLifetimes(cluster, pki) : []),
-  evaluate(facts, ofClients = []) {
+  evaluate(facts, lifetimesOfClients = []) {
     if (!followsLifetime(facts)) return { json: {}, warnings: missingSchedule(facts, null) }
     const { lastRun, schedule } = newestRecord(facts.cluster, facts.observed) ?? {}
-    const lifetimes = [...memberLifetimes(facts), ...ofClients]
+    const lifetimes = [...memberLifetimes(facts), ...lifetimesOfClients]
     const shortestS = shortestRenewed(facts.cluster, lifetimes)
     const ageOf = (time: string): number => Math.max(0, Math.round((facts.now.getTime() - Date.parse(time)) / 1000))
     const maintenance: MaintenanceStatus = {
@@ -50,7 +57,7 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
   },
   needsAttention: () => false,
   lines: () => [],
-  summary({ maintenance: { lastRun, schedule } = none }) {
+  summary({ maintenance: { lastRun, schedule } = neverMaintained }) {
     if (lastRun === null) return undefined
     const every = schedule === null ? 'no schedule' : `every ${intervalText(schedule.everySeconds)}`
     const { ageSeconds, controller, result } = lastRun
@@ -60,33 +67,37 @@ export const maintenanceSection: StatusSection<Json, Lifetime[]> = {
     {
       name: 'etcd_deploy_maintain_timestamp_seconds',
       help: 'When the schedule has last run etcd-deploy maintain.',
-      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, unixSeconds(schedule.time)]]),
+      samples: ({ maintenance: { schedule } = neverMaintained }) =>
+        schedule === null ? [] : [[{}, unixSeconds(schedule.time)]],
     },
     {
       name: 'etcd_deploy_maintain_interval_seconds',
       help: 'The interval of that schedule.',
-      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, schedule.everySeconds]]),
+      samples: ({ maintenance: { schedule } = neverMaintained }) =>
+        schedule === null ? [] : [[{}, schedule.everySeconds]],
     },
     {
       name: 'etcd_deploy_maintain_too_slow',
       help: '1 if that interval is too long for the lifetime of a certificate.',
-      samples: ({ maintenance: { schedule } = none }) => (schedule === null ? [] : [[{}, Number(schedule.tooSlow)]]),
+      samples: ({ maintenance: { schedule } = neverMaintained }) =>
+        schedule === null ? [] : [[{}, Number(schedule.tooSlow)]],
     },
     {
       name: 'etcd_deploy_maintain_failed',
       help: '1 if the last run of etcd-deploy maintain could not do its work.',
-      samples: ({ maintenance: { lastRun } = none }) =>
+      samples: ({ maintenance: { lastRun } = neverMaintained }) =>
         lastRun === null ? [] : [[{}, Number(lastRun.result === 'failed')]],
     },
     {
       name: 'etcd_deploy_certificate_lifetime_seconds',
       help: 'The whole validity of the certificates for this use.',
-      samples: ({ maintenance: { lifetimes } = none }) => lifetimes.map(({ use, seconds }) => [{ use }, seconds]),
+      samples: ({ maintenance: { lifetimes } = neverMaintained }) =>
+        lifetimes.map(({ use, seconds }) => [{ use }, seconds]),
     },
   ],
 }
 
-const none: MaintenanceStatus = { lastRun: null, schedule: null, lifetimes: [], advisedSeconds: dayS }
+const neverMaintained: MaintenanceStatus = { lastRun: null, schedule: null, lifetimes: [], advisedSeconds: dayS }
 
 const results: Record<LastRun['result'], string> = {
   done: 'done',
@@ -95,17 +106,23 @@ const results: Record<LastRun['result'], string> = {
   failed: 'failed',
 }
 
-/** `shortestS`: the lifetime of the certificates in use, which may be adopted ones. */
+/** Certificates that last less than four years count as short-lived. */
+const shortLifetimeS = 4 * 365 * dayS
+
+/**
+ * Warns that no schedule runs `maintain`, if the cluster exists and its certificates are short-lived: by the inventory,
+ * or because another tool has issued them so. `shortestS` is the shortest lifetime among those in use.
+ */
 function missingSchedule({ cluster, clusterId }: StatusFacts, shortestS: number | null): StatusWarning[] {
-  const isShort = shortestS !== null && shortestS < 4 * 365 * dayS
-  const key = whyScheduleIsNeeded(cluster) ?? (isShort ? 'the tool that has issued them' : undefined)
-  if (key === undefined || clusterId === undefined) return []
+  const isShort = shortestS !== null && shortestS < shortLifetimeS
+  const cause = whyScheduleIsNeeded(cluster) ?? (isShort ? 'the tool that has issued them' : undefined)
+  if (cause === undefined || clusterId === undefined) return []
   return [
     {
       code: 'maintain-not-scheduled',
       severity: 'attention',
       host: undefined,
-      message: `certificates are short-lived because of ${key}, but no schedule renews them`,
+      message: `certificates are short-lived because of ${cause}, but no schedule renews them`,
       next: [`on a controller that is always on, run: ${suggest`maintain --install`}`],
     },
   ]

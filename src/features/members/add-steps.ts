@@ -15,7 +15,7 @@ import {
   memberArguments,
   memberList,
   memberOfNode,
-  withMembers,
+  withMemberList,
 } from '#observe/members.ts'
 import { bestLinkedFirst } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
@@ -25,16 +25,25 @@ import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
 import { healthyAfterStart } from '#steps/start.ts'
 import { withGrowth } from '#steps/with-growth.ts'
 
-/** A stage of a playbook that names its result. */
+/**
+ * A stage is a list of steps that leads to one intermediate state of the cluster. `brings` names that state. A step's
+ * `next` compares the desired with the observed state, and returns the changes that are still needed. Each change
+ * predicts the state that it leaves (`predict` or `after`). A step with `barrier` starts only after all earlier changes
+ * have succeeded on all hosts.
+ */
 export interface ResultStage<Result> {
   name: string
   brings: Result
   steps: readonly EtcdStep[]
 }
 
+/** Whether the cluster has the result of a stage already. */
 export type IsReached = (desired: DesiredState, observed: ObservedState, steps: readonly EtcdStep[]) => boolean
 
-/** Gives each stage the `reached` check for its result. The run waits until each `awaited` result is reached. */
+/**
+ * Returns a function that gives each stage the check in `reaches` for its result. After a stage whose result is
+ * `awaited`, the run waits until that check passes.
+ */
 export function stagesWith<Result extends string>(
   reaches: Record<Result, IsReached>,
   awaited: readonly NoInfer<Result>[],
@@ -48,13 +57,18 @@ export function stagesWith<Result extends string>(
     }))
 }
 
-/** The stages that add a member. etcd's member list and the new member's health show which of them are reached. */
+/**
+ * The results of the stages that add a member, in order: its host has the files, it is a member that answers, it is a
+ * voter, and the settings of all members name it. The last never counts as reached, so that stage always runs.
+ */
 export const joinStages = stagesWith(
   {
     files: (desired, observed, steps) => nextWave(steps, desired, observed).length === 0,
-    'a member': (desired, observed) => entryOf(desired, observed) !== undefined && serves(desired, observed),
+    'a member': (desired, observed) =>
+      newMemberEntry(desired, observed) !== undefined && newMemberAnswers(desired, observed),
     'a voter': (desired, observed) =>
-      entryOf(desired, observed)?.isLearner === false && isHealthy(reached(observed, newMember(desired)?.name ?? '')),
+      newMemberEntry(desired, observed)?.isLearner === false &&
+      isHealthy(reached(observed, newMember(desired)?.name ?? '')),
     'its name to all': () => false,
   },
   ['a member', 'a voter'],
@@ -71,50 +85,59 @@ export const addMember: EtcdStep = {
   barrier: true,
   next: (desired, observed) => {
     const { cluster } = desired
-    const [node, healthy] = [newMember(desired), healthyNode(desired, observed)]
+    const node = newMember(desired)
+    const healthy = healthyNode(desired, observed)
     if (node === undefined || healthy === undefined || mayBeMember(cluster, node, observed)) return []
     const url = peerUrl(cluster, node)
-    const learner = joinsAsLearner(cluster)
+    const asLearner = joinsAsLearner(cluster)
     return [
       {
         host: healthy.name,
-        what: `add ${node.name} to the cluster${learner ? ' as a learner' : ''}`,
+        what: `add ${node.name} to the cluster${asLearner ? ' as a learner' : ''}`,
         why: "it is not in etcd's member list",
-        script: { text: add, args: [node.name, url, learner ? '--learner' : '', ...memberAccess(cluster, healthy)] },
+        script: {
+          text: addMemberScript,
+          args: [node.name, url, asLearner ? '--learner' : '', ...memberAccess(cluster, healthy)],
+        },
         timeoutMs: 60_000,
         predict: (before: ObservedState) =>
-          withEntry(before, { id: futureId, name: '', peerUrls: [url], clientUrls: [], isLearner: learner }),
+          withEntry(before, { id: futureId, name: '', peerUrls: [url], clientUrls: [], isLearner: asLearner }),
       },
     ]
   },
 }
 
-/** A learner answers only reads that need no quorum, so its start waits for such a read. */
+/**
+ * Starts the new member, and waits until it answers. For a learner that means a read without quorum, as it serves no
+ * other.
+ */
 export const startNewMember: EtcdStep = {
   name: 'start of the new member',
   barrier: true,
   next: (desired, observed) => {
     const node = newMember(desired)
     const member = node && desired.members.get(node.name)
-    const entry = entryOf(desired, observed)
-    if (node === undefined || member === undefined || entry === undefined || serves(desired, observed)) return []
+    const entry = newMemberEntry(desired, observed)
+    if (node === undefined || member === undefined || entry === undefined || newMemberAnswers(desired, observed))
+      return []
     const { cluster } = desired
     const { isLearner } = entry
     return [
       hostChange(node.name, {
         what: 'start the member',
         why: 'it has been added',
+        // The member first receives a snapshot from the leader, so the growth of this directory shows its progress.
         script: withGrowth(
           { text: isLearner ? startLearner : startMember, args: memberArguments(cluster, node) },
           `${clusterOn(cluster, node).paths.data}/member/snap`,
           neededBytes(observed),
         ),
-        timeoutMs: longestMs,
+        timeoutMs: catchUpTimeoutMs,
         stateOf: memberState,
         explain: memberFailure(cluster, node, 'start the member', hasQuorum(cluster, observed), { isNew: true }),
-        after: (now) => {
-          const { etcd, ...runs } = healthyAfterStart(now, member)
-          return { ...runs, etcd: { ...etcd, healthy: !isLearner, answers: true } }
+        after: (before) => {
+          const { etcd, ...hostAfterStart } = healthyAfterStart(before, member)
+          return { ...hostAfterStart, etcd: { ...etcd, healthy: !isLearner, answers: true } }
         },
       }),
     ]
@@ -127,7 +150,9 @@ export const promote: EtcdStep = {
   barrier: true,
   next: (desired, observed) => {
     const { cluster } = desired
-    const [node, healthy, entry] = [newMember(desired), healthyNode(desired, observed), entryOf(desired, observed)]
+    const node = newMember(desired)
+    const healthy = healthyNode(desired, observed)
+    const entry = newMemberEntry(desired, observed)
     if (node === undefined || healthy === undefined || entry?.isLearner !== true) return []
     const [url = ''] = outsideClientUrls(cluster, node)
     const change: EtcdChange = {
@@ -135,7 +160,7 @@ export const promote: EtcdStep = {
       what: `make ${node.name} a voter once it has caught up`,
       why: 'it is a learner',
       script: { text: promoteOnceCaughtUp, args: [entry.id, url, ...memberAccess(cluster, healthy)] },
-      timeoutMs: longestMs,
+      timeoutMs: catchUpTimeoutMs,
       stateOf: memberState,
       predict: (before) =>
         withHost(withEntry(before, { ...entry, isLearner: false }), node.name, ({ etcd }) => ({
@@ -146,12 +171,13 @@ export const promote: EtcdStep = {
   },
 }
 
-/** The scripts end much earlier if the member makes no progress. */
-const longestMs = 6 * 3_600_000
+/** The timeout for a new member to catch up. The scripts give up much earlier if it makes no progress. */
+const catchUpTimeoutMs = 6 * 3_600_000
 
-/** A prediction cannot know the ID that etcd will choose. */
+/** Stands in for the new member's ID in a prediction, as etcd chooses the ID when it adds the member. */
 const futureId = 'known once added'
 
+/** The node that this run adds, which `joins` names. */
 export function newMember({ cluster, joins }: Pick<DesiredState, 'cluster' | 'joins'>): Node | undefined {
   return cluster.nodes.find(({ name }) => name === joins)
 }
@@ -160,8 +186,8 @@ export function knowsMembers(observed: ObservedState): boolean {
   return memberList(observed) !== undefined
 }
 
-/** Returns undefined also if the entry may belong to another node. */
-export function entryOf(
+/** The new member's entry in etcd's member list. Undefined if there is none, or if it may belong to another node. */
+export function newMemberEntry(
   desired: Pick<DesiredState, 'cluster' | 'joins'>,
   observed: ObservedState,
 ): MemberEntry | undefined {
@@ -169,25 +195,25 @@ export function entryOf(
   return node && memberOfNode(desired.cluster, node.name, observed)
 }
 
-function serves(desired: DesiredState, observed: ObservedState): boolean {
-  const on = reached(observed, newMember(desired)?.name ?? '')
+function newMemberAnswers(desired: DesiredState, observed: ObservedState): boolean {
+  const hostState = reached(observed, newMember(desired)?.name ?? '')
   // The members may run a later release than the inventory names, and then have learners.
-  const hasLearners = joinsAsLearner(desired.cluster) || entryOf(desired, observed)?.isLearner === true
-  return isHealthy(on) || (hasLearners && on?.etcd?.answers === true)
+  const hasLearners = joinsAsLearner(desired.cluster) || newMemberEntry(desired, observed)?.isLearner === true
+  return isHealthy(hostState) || (hasLearners && hostState?.etcd?.answers === true)
 }
 
 function healthyNode(desired: DesiredState, observed: ObservedState): Node | undefined {
   const names = reachedHosts(observed)
-    .filter(([name, on]) => name !== desired.joins && isHealthy(on))
+    .filter(([name, hostState]) => name !== desired.joins && isHealthy(hostState))
     .map(([name]) => name)
   return bestLinkedFirst(desired.cluster, observed).find(({ name }) => names.includes(name))
 }
 
 function withEntry(observed: ObservedState, entry: MemberEntry): ObservedState {
-  return withMembers(observed, (members) => [...members.filter(({ id }) => id !== entry.id), entry])
+  return withMemberList(observed, (members) => [...members.filter(({ id }) => id !== entry.id), entry])
 }
 
-const add = shellFile(import.meta.url, './add-member.sh')
+const addMemberScript = shellFile(import.meta.url, './add-member.sh')
 
 const promoteOnceCaughtUp = shellFile(import.meta.url, './promote-once-caught-up.sh')
 

@@ -4,17 +4,17 @@ import type { ExitCode } from '#base/errors.ts'
 import { abort, noSnapshot, useBackup, withHostOptions } from '#session/command-options.ts'
 import { declareCommand, declareParent } from '#session/declare-command.ts'
 
-export function addMember(root: Command, end: (code: ExitCode) => void): void {
+export function addMemberCommands(root: Command, end: (code: ExitCode) => void): void {
   const member = declareParent(root, 'member', {
     group: 'Operate',
-    place: 30,
+    position: 30,
     summary: 'list, add, remove and replace members',
   }).description('list, add, remove and replace members')
 
   const list = declareCommand(member, 'list', { kind: 'reads', connectMs: 5000 })
   withHostOptions(list, ['member list', 'member list --json'])
     .description("compare etcd's members with the nodes of the inventory")
-    .action(async (options) => end(await (await import('./list.ts')).memberList(options)))
+    .action(async (options) => end(await (await import('./list.ts')).listMembers(options)))
 
   const add = declareCommand(member, 'add', { kind: 'changes', warnsOfInventory: true })
   withHostOptions(add, ['member add node4', 'member add node4 node5', 'member add node4 --abort'])
@@ -23,7 +23,7 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .option('--abort', abort)
     .action(async (names, options) => end(await (await import('./add.ts')).memberAdd(names, options)))
 
-  // Another machine may have the address of a lost host.
+  // A wrong host key does not stop these commands, as another machine may have the address of a lost host.
   const remove = declareCommand(member, 'remove', { kind: 'changes', stopsAtWrongKey: false })
   withHostOptions(remove, [
     'member remove node3',
@@ -51,8 +51,8 @@ export function addMember(root: Command, end: (code: ExitCode) => void): void {
     .action(async (name, options) => {
       const { memberReplace } = await import('./replace.ts')
       end(
-        await memberReplace(name, options, async (found) =>
-          (await import('#features/adoption/api.ts')).confirmReplacement(found, name, options),
+        await memberReplace(name, options, async (unmanagedMembers) =>
+          (await import('#features/adoption/api.ts')).confirmReplacement(unmanagedMembers, name, options),
         ),
       )
     })

@@ -6,8 +6,8 @@ import { askCluster, memberToAsk } from '#observe/ask-cluster.ts'
 import { isHealthy, memberList } from '#observe/members.ts'
 import { hasPeerConnection } from '#observe/network/peer-connections.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { confirmCut } from '#session/clients/before.ts'
-import type { Cut } from '#session/clients/cut.ts'
+import { confirmDisruption } from '#session/clients/before.ts'
+import type { Disruption } from '#session/clients/disruption.ts'
 import { closeAll } from '#session/connect.ts'
 import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
@@ -20,18 +20,21 @@ interface Leaving {
   oldHost?: Node | undefined
 }
 
-/** Names the clients that use only this member, before it leaves. A member that does not serve has none to lose. */
+/**
+ * Before a member leaves, names the clients that use only this member. Does nothing if the member serves no clients.
+ */
 export async function confirmLeaving(
   session: Session,
   { name, id, oldHost }: Leaving,
-  { observed, own }: Pick<BeforeRun, 'observed' | 'own'>,
+  { observed, resumedRecord }: Pick<BeforeRun, 'observed' | 'resumedRecord'>,
 ): Promise<void> {
-  if (own !== undefined) return
-  if (isHealthy(reached(observed, name))) return confirmCut(session, cutOf(name, name))
+  // The first run has already asked.
+  if (resumedRecord !== undefined) return
+  if (isHealthy(reached(observed, name))) return confirmDisruption(session, disruptionOf(name, name))
   const member = memberList(observed)?.find((each) => each.id === id)
   if (member === undefined || !(await servesUnobserved(session, member, observed))) return
   if (oldHost !== undefined && (await confirmOnOldHost(session, name, oldHost))) return
-  const { what, fix } = cutOf(name, name)
+  const { what, fix } = disruptionOf(name, name)
   session.emit({
     type: 'warning',
     code: 'clients-unknown',
@@ -41,16 +44,24 @@ export async function confirmLeaving(
   })
 }
 
-function cutOf(name: NodeName, host: NodeName): Cut {
+/**
+ * Describes the removal for the check of connected clients. `host` is the name under which the member's host is read.
+ */
+function disruptionOf(name: NodeName, host: NodeName): Disruption {
   return {
     what: `${name} will stop serving`,
     fix: [`a client that knows only ${name} needs the endpoints of the other members: ${suggest`endpoints`}`],
+    // What the clients must load anew.
     change: 'endpoints',
-    hits: ({ member }) => member === host,
+    // A client is at risk if all its connections go to this member.
+    affects: ({ member }) => member === host,
   }
 }
 
-/** Asks through another member, but only about a connected one: a dead host would cost a time-out. */
+/**
+ * Whether a member whose host was not read still serves clients. It asks through another member, but only if a peer is
+ * connected to it, as a dead host would cost a timeout.
+ */
 async function servesUnobserved(
   { cluster, connections, signal }: Session,
   { id, peerUrls, clientUrls: others }: MemberEntry,
@@ -64,7 +75,10 @@ async function servesUnobserved(
   return [...(asked?.others.values() ?? [])].some(({ healthy, status }) => healthy && status?.memberId === id)
 }
 
-/** Only its own host knows the clients of a member. Returns false if no login works there without a question. */
+/**
+ * Logs in to the member's old host, which alone knows its clients, and asks the user about them. Returns false if no
+ * login works there without a question.
+ */
 async function confirmOnOldHost(session: Session, name: NodeName, old: Node): Promise<boolean> {
   const { signal, reveal, watched } = session
   const { connectAll } = await import('#host/connect.ts')
@@ -73,8 +87,9 @@ async function confirmOnOldHost(session: Session, name: NodeName, old: Node): Pr
   try {
     if (opened.get(old.name)?.kind !== 'connected') return false
     const connections = new Map([...session.connections, ...opened])
-    await confirmCut({ ...withNodes(session, [old]), connections }, cutOf(name, old.name))
-    // The clients must come back to the members that stay.
+    await confirmDisruption({ ...withNodes(session, [old]), connections }, disruptionOf(name, old.name))
+    // `confirmDisruption` has just added an entry to `watched`, to check later that the clients have come back. The old
+    // host's connection is about to close, so let it look at the members that stay.
     for (const step of watched.slice(-1)) step.session = session
     return true
   } finally {

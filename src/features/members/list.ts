@@ -4,22 +4,23 @@ import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clientUrls, peerUrl } from '#inventory/network/urls.ts'
 import type { MemberMatch } from '#observe/match-members.ts'
-import { isHealthy, matchedMembers, mayBeMember, memberHost, nameOf } from '#observe/members.ts'
+import { isHealthy, matchedMembers, mayBeMember, memberHost, voterName } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { checkNewerData } from '#preflight/data/newer.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { table } from '#ui/table.ts'
 
 /** Prints etcd's members beside the nodes of the inventory. Returns exit code 4 if they differ. */
-export function memberList(options: CommonOptions): Promise<ExitCode> {
+export function listMembers(options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'member list', stdout: 'answer' }, options, async (session) => {
     const { cluster, observed } = await observeMembers(session)
-    // Older releases list their members without a login.
-    if (!reachedHosts(observed).some(([, on]) => on.etcd?.members !== undefined)) refuseWithoutLogin(cluster, observed)
+    // If no member gave the list, a missing login may be the cause. Older releases give it without one.
+    if (!reachedHosts(observed).some(([, hostState]) => hostState.etcd?.members !== undefined))
+      refuseWithoutLogin(cluster, observed)
     const rows = memberRows(cluster, observed)
     const output: MembersJson = { v: 1, type: 'members', members: rows }
     if (options.json === true) session.answer(`${jsonText(output)}\n`)
@@ -29,7 +30,7 @@ export function memberList(options: CommonOptions): Promise<ExitCode> {
 }
 
 async function tableOf(rows: readonly MemberRow[]): Promise<string> {
-  const colors = await colorsOf('stdout')
+  const colors = await loadColorsFor('stdout')
   const titles = ['MEMBER', 'ID', 'ROLE', 'HEALTHY', 'PEER URL', 'CLIENT URLS', 'DIFFERENCE']
   const columns = titles.map((title) => ({ title }))
   const cells = rows.map((row) => [
@@ -69,7 +70,10 @@ export interface MembersJson {
   members: MemberRow[]
 }
 
-/** Sorts the members like the inventory; those that it does not have come last. */
+/**
+ * Returns a row for each of etcd's members and for each node that is no member, in the order of the inventory. Members
+ * that the inventory lacks come last.
+ */
 function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
   const matches = matchedMembers(cluster, observed)
   if (matches === undefined)
@@ -78,40 +82,46 @@ function memberRows(cluster: Cluster, observed: ObservedState): MemberRow[] {
       tried: 'ask every member',
       next: `to see what is wrong with them: ${suggest`status`}`,
     })
-  const known = matches.map((match): MemberRow => {
+  const memberListRows = matches.map((match): MemberRow => {
     const { member } = match
     const node = match.kind === 'matched' ? match.node : undefined
-    const on = memberHost(cluster, nameOf(cluster, observed, member), observed)
+    const hostState = memberHost(cluster, voterName(cluster, observed, member), observed)
     return {
       name: member.name || node?.name || '',
       id: member.id,
       role: member.isLearner ? 'learner' : 'voter',
-      healthy: isHealthy(on),
-      ...(on === undefined && member.name !== '' && { healthUnknown: true }),
+      healthy: isHealthy(hostState),
+      // A member without a name has never started, so it is known to be unhealthy.
+      ...(hostState === undefined && member.name !== '' && { healthUnknown: true }),
       peerUrls: member.peerUrls,
       clientUrls: member.clientUrls,
-      difference: differenceOf(cluster, match, nameOf(cluster, observed, member)),
+      difference: differenceOf(cluster, match, voterName(cluster, observed, member)),
     }
   })
-  const absent = cluster.nodes.filter((node) => !mayBeMember(cluster, node, observed))
-  const rows = [...known, ...absent.map((node) => absentRow(cluster, node, observed))]
-  const place = ({ name }: MemberRow): number => {
-    const at = cluster.nodes.findIndex((node) => node.name === name)
-    return at === -1 ? cluster.nodes.length : at
+  const onlyInInventory = cluster.nodes.filter((node) => !mayBeMember(cluster, node, observed))
+  const rows = [...memberListRows, ...onlyInInventory.map((node) => absentRow(cluster, node, observed))]
+  const inventoryPosition = ({ name }: MemberRow): number => {
+    const index = cluster.nodes.findIndex((node) => node.name === name)
+    return index === -1 ? cluster.nodes.length : index
   }
-  return rows.toSorted((one, other) => place(one) - place(other))
+  return rows.toSorted((one, other) => inventoryPosition(one) - inventoryPosition(other))
 }
 
-function differenceOf(cluster: Cluster, match: MemberMatch, called: string): string {
+/**
+ * Describes how a member of etcd's list differs from the inventory, or returns '' if it does not. `memberLabel`
+ * identifies it in a command: its name, or its ID if the name is ambiguous.
+ */
+function differenceOf(cluster: Cluster, match: MemberMatch, memberLabel: string): string {
   const { name, peerUrls } = match.member
-  if (match.kind === 'unknown' && name !== '' && called !== name)
-    return `another member named ${name}: if it is dead, ${suggest`member remove ${called}`}`
-  if (match.kind === 'unknown') return `not in the inventory: add it to nodes, or ${suggest`member remove ${called}`}`
+  if (match.kind === 'unknown' && name !== '' && memberLabel !== name)
+    return `another member named ${name}: if it is dead, ${suggest`member remove ${memberLabel}`}`
+  if (match.kind === 'unknown')
+    return `not in the inventory: add it to nodes, or ${suggest`member remove ${memberLabel}`}`
   if (match.kind === 'conflicting')
     return `the inventory confuses it with another member: check ${match.nodes.map((node) => node.name).join(', ')} there`
   const { node } = match
   if (name === '') return 'added, but never started'
-  // `adopt` renames the member when it converts it.
+  // A member that another tool still runs (`found`) may have another name, until `adopt` converts it.
   if (name !== node.name && node.found === undefined) return `the inventory calls it ${node.name}`
   const desired = peerUrl(cluster, node)
   return peerUrls.some((url) => url === desired) ? '' : `the inventory has ${desired}`

@@ -7,27 +7,34 @@ import { restrictionOf } from '#observe/disk/mount-options.ts'
 import { memberOfNode } from '#observe/members.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 
-/** Refuses the host of a new member, before etcd removes the old one or adds one that cannot start. */
+/**
+ * Refuses a host whose data directory is read-only, before etcd removes the old member or adds one that cannot start.
+ */
 export function checkWritableData(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const on = reached(observed, name)
+  const hostState = reached(observed, name)
   const isMember = memberOfNode(cluster, name, observed) !== undefined
   const elsewhere = `or use another host: ${suggest`member replace ${name} --with ADDRESS`}`
-  return (on === undefined ? [] : readOnlyDirectories(clusterOn(cluster, name), on)).flatMap((directory) =>
-    readOnly(name, directory, 'a new member cannot keep its data there', isMember ? [elsewhere] : []),
+  return (hostState === undefined ? [] : readOnlyDirectories(clusterOn(cluster, name), hostState)).flatMap(
+    (directory) => readOnly(name, directory, 'a new member cannot keep its data there', isMember ? [elsewhere] : []),
   )
 }
 
-/** Refuses only the cleanup of a host: a member whose disk has failed must still be able to leave. */
-export function checkRenamableData(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {
-  const own = clusterOn(cluster, name)
-  return (hasMemberData(own, on) ? readOnlyDirectories(own, on) : []).flatMap((directory) =>
-    readOnly(name, directory, 'the data cannot be renamed, and the host is not cleaned up'),
+/**
+ * Refuses to clean up a host whose data is read-only. The removal itself goes on, as a member with a failed disk must
+ * be able to leave.
+ */
+export function checkRenamableData(cluster: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
+  const hostCluster = clusterOn(cluster, name)
+  return (hasMemberData(hostCluster, hostState) ? readOnlyDirectories(hostCluster, hostState) : []).flatMap(
+    (directory) => readOnly(name, directory, 'the data cannot be renamed, and the host is not cleaned up'),
   )
 }
 
-/** The preflight of every command checks the directories that do not exist yet. */
-function readOnlyDirectories({ paths }: HostCluster, on: ReachedHost): string[] {
-  return [paths.data, paths.wal ?? []].flat().filter((path) => on.files.has(path) && restrictionOf(path, on) === 'ro')
+/** The existing data directories that are mounted read-only. The preflight of every command checks the missing ones. */
+function readOnlyDirectories({ paths }: HostCluster, hostState: ReachedHost): string[] {
+  return [paths.data, paths.wal ?? []]
+    .flat()
+    .filter((path) => hostState.files.has(path) && restrictionOf(path, hostState) === 'ro')
 }
 
 function readOnly(name: NodeName, directory: string, effect: string, otherwise: string[] = []): Problem[] {

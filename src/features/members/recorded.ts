@@ -5,13 +5,13 @@ import type { Cluster } from '#inventory/model.ts'
 import { hasQuorum, memberList, memberOfNode } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { findStall } from '#preflight/members/stalled-removal.ts'
-import { nodeOf } from '#preflight/typed-operation.ts'
-import { movesRecorded, ownerDiffers, placeDiffers } from '#session/operation/recorded-places.ts'
+import { operationNode } from '#preflight/typed-operation.ts'
+import { movesRecorded, ownerDiffers, addressDifferences } from '#session/operation/recorded-places.ts'
 import {
   finishLine,
   nothingChanged,
-  withoutMemberList,
-  type Progress,
+  unknownWithoutMemberList,
+  type ChangesSoFar,
   type RecordedOperation,
 } from '#session/operation/recorded.ts'
 import { memberOperationArgs } from './arguments.ts'
@@ -19,27 +19,37 @@ import { removing } from './removal-checks.ts'
 import { leaverRecorded } from './removed-member.ts'
 import { suspendedChange } from './suspended.ts'
 
+/**
+ * `member add`, `member remove` and `member replace` store a record while they run, so that they can be resumed. Each
+ * `recorded…` object in this file interprets such a record for other commands:
+ * - `stages` returns the stages of the operation, and in `running` the options with which they run.
+ * - `progress` tells whether it has changed anything yet. If not, it can be cancelled.
+ * - `differences` lists where the record contradicts the inventory or etcd.
+ *
+ * A member command can suspend another unfinished operation, such as an upgrade. `suspendedChange` returns the options
+ * that keep the cluster as that operation has left it.
+ */
 export const recordedAddition = {
   stages: async (record) => {
-    const node = nodeOf(record)
+    const node = operationNode(record)
     if (node === undefined) return undefined
     const { memberAdd } = await import('../../../playbooks/member-add.ts')
     return { stages: memberAdd.stages, running: { ...(await suspendedChange(record)), joins: node } }
   },
-  progress: additionOf,
+  progress: additionProgress,
   differences: (cluster, record) => {
-    const { node = '', at } = memberOperationArgs(record)
-    return at === undefined ? [] : placeDiffers(cluster, node, at)
+    const { node = '', at: endpoints } = memberOperationArgs(record)
+    return endpoints === undefined ? [] : addressDifferences(cluster, node, endpoints)
   },
 } satisfies RecordedOperation
 
-function additionOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+function additionProgress(cluster: Cluster, operation: OperationRecord, observed: ObservedState): ChangesSoFar {
   const members = memberList(observed)
-  if (members === undefined) return withoutMemberList(operation)
+  if (members === undefined) return unknownWithoutMemberList(operation)
   const { node: name = '' } = memberOperationArgs(operation)
   const isAdded = memberOfNode(cluster, name, observed) !== undefined || members.some((member) => member.name === name)
   if (!isAdded) return nothingChanged
-  const next = withQuorum(cluster, observed, [
+  const next = withQuorumAdvice(cluster, observed, [
     finishLine(operation),
     `or remove it again: ${suggest`member remove ${name}`}`,
   ])
@@ -48,36 +58,40 @@ function additionOf(cluster: Cluster, operation: OperationRecord, observed: Obse
 
 export const recordedRemoval = {
   /**
-   * Another operation may be paused meanwhile. During a CA rotation, the removal still updates the files of the other
-   * members from `pki/`. During a change of addresses, of TLS or of the release, only that operation may change them,
-   * so the last stage is omitted.
+   * The last stage of a removal updates the files of the remaining members. It is omitted while a change of addresses,
+   * of TLS or of the release is suspended, as only that operation may change these files. A suspended CA rotation is no
+   * obstacle, as `pki/` has the files that the members need meanwhile.
    */
   stages: async (record) => {
-    const leaves = leaverRecorded(record)
-    if (leaves === undefined) return undefined
-    const { default: playbook, leaving } = await import('../../../playbooks/member-remove.ts')
-    const paused = await suspendedChange(record)
-    const keepsFiles = paused.clusterAt !== undefined || paused.mixesReleases === true
+    const removed = leaverRecorded(record)
+    if (removed === undefined) return undefined
+    const { default: playbook, leaving: stagesWithoutLast } = await import('../../../playbooks/member-remove.ts')
+    const suspended = await suspendedChange(record)
+    // `clusterAt` is set by a change of addresses or TLS, and `mixesReleases` by a change of the release.
+    const mustKeepFiles = suspended.clusterAt !== undefined || suspended.mixesReleases === true
     return {
-      stages: keepsFiles ? leaving : playbook.stages,
-      running: { ...paused, ...removing(leaves) },
+      stages: mustKeepFiles ? stagesWithoutLast : playbook.stages,
+      running: { ...suspended, ...removing(removed) },
     }
   },
-  progress: removalOf,
+  progress: removalProgress,
   differences: removalDiffers,
 } satisfies RecordedOperation
 
-function removalOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+function removalProgress(cluster: Cluster, operation: OperationRecord, observed: ObservedState): ChangesSoFar {
   const members = memberList(observed)
   const removed = leaverRecorded(operation)
+  // A removal is stalled if the cluster has lost its quorum. If the repair needs the vote or the data of the leaving
+  // member, the removal must be cancelled first, so report no change. `doubt` tells the user if that is not certain.
   const stall = findStall(cluster, operation, observed)
   if (stall?.needs === 'vote') return nothingChanged
   if (stall?.needs === 'data') return { kind: 'nothing', doubt: `etcd may have removed ${stall.name} already` }
   if (stall !== undefined) return { kind: 'unknown', why: stall.error.message, next: stall.error.next }
-  if (members === undefined || removed === undefined) return withoutMemberList(operation)
+  if (members === undefined || removed === undefined) return unknownWithoutMemberList(operation)
   const { id, name } = removed
   if (members.some((member) => member.id === id)) return nothingChanged
-  // If the node has since joined again under a new ID, this record is stale and can be cancelled.
+  // If the node has since joined again under a new ID, this record is stale and can be cancelled. An empty ID means
+  // that the node was no member when the removal began.
   const isBack = memberOfNode(cluster, name, observed) !== undefined
   if (isBack && id !== '') return nothingChanged
   const why = id === '' ? `${name} is no member, and its host is being cleaned up` : `${name} has left the cluster`
@@ -89,10 +103,10 @@ function removalDiffers(cluster: Cluster, operation: OperationRecord, observed: 
   const removed = leaverRecorded(operation)
   if (removed === undefined) return []
   const { id, name, node } = removed
-  const isListed = cluster.nodes.some((each) => each.name === name)
+  const isInInventory = cluster.nodes.some((each) => each.name === name)
   const current = memberOfNode(cluster, name, observed)
   return [
-    ...(isListed && node !== undefined ? placeDiffers(cluster, name, node) : []),
+    ...(isInInventory && node !== undefined ? addressDifferences(cluster, name, node) : []),
     ...ownerDiffers(cluster, name, id, observed),
     ...(current !== undefined && id !== '' && current.id !== id
       ? [`the record is about member ${id}, but ${name} is member ${current.id}`]
@@ -102,15 +116,18 @@ function removalDiffers(cluster: Cluster, operation: OperationRecord, observed: 
 
 export const recordedReplacement = {
   stages: async (record) => {
-    const node = nodeOf(record)
+    const node = operationNode(record)
     if (node === undefined) return undefined
     return { stages: await replacementStages(record), running: { ...(await suspendedChange(record)), joins: node } }
   },
-  progress: replacementOf,
+  progress: replacementProgress,
   differences: (cluster, record, observed) => {
-    const { node = '', id = '', at } = memberOperationArgs(record)
-    const places = [...movesRecorded(record).flatMap(({ from, to }) => [from, to]), ...(at ? [at] : [])]
-    return [...placeDiffers(cluster, node, ...places), ...ownerDiffers(cluster, node, id, observed)]
+    const { node = '', id = '', at: endpoints } = memberOperationArgs(record)
+    const recordedEndpoints = [
+      ...movesRecorded(record).flatMap(({ from, to }) => [from, to]),
+      ...(endpoints ? [endpoints] : []),
+    ]
+    return [...addressDifferences(cluster, node, ...recordedEndpoints), ...ownerDiffers(cluster, node, id, observed)]
   },
 } satisfies RecordedOperation
 
@@ -119,19 +136,22 @@ export async function replacementStages(record: OperationRecord): Promise<readon
   return memberReplace({ id: memberOperationArgs(record).id ?? '' }).stages
 }
 
-function replacementOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+function replacementProgress(cluster: Cluster, operation: OperationRecord, observed: ObservedState): ChangesSoFar {
   const members = memberList(observed)
-  if (members === undefined) return withoutMemberList(operation)
+  if (members === undefined) return unknownWithoutMemberList(operation)
   const { id, node = '' } = memberOperationArgs(operation)
   if (members.some((member) => member.id === id)) return nothingChanged
-  const next = withQuorum(cluster, observed, [
+  const next = withQuorumAdvice(cluster, observed, [
     finishLine(operation),
     `or continue without it: ${suggest`member remove ${node}`}`,
   ])
   return { kind: 'changed', why: `the old member of ${node} has left the cluster`, next }
 }
 
-/** Before 3.5, etcd lists its members without a quorum too, but it changes none. */
-function withQuorum(cluster: Cluster, observed: ObservedState, next: string[]): string[] {
+/**
+ * Without a quorum, advises to restore it first. Before 3.5, etcd lists its members without one, but cannot change
+ * them.
+ */
+function withQuorumAdvice(cluster: Cluster, observed: ObservedState, next: string[]): string[] {
   return hasQuorum(cluster, observed) ? next : [`restore the quorum first: ${suggest`status`} shows how`, ...next]
 }

@@ -9,7 +9,7 @@ import type { ClusterChange } from '#session/stages/cluster-change.ts'
 import { removedHostProblems } from './removed-host.ts'
 
 export function removing(leaves: RemovedMember): ClusterChange {
-  // `start` and `restart` do not remove the member, even while its removal is unfinished.
+  // Skip the check for `start` and `restart`, which do not remove the member even while its removal is unfinished.
   return {
     leaves,
     check: ({ cluster, scope }, observed) =>
@@ -18,17 +18,17 @@ export function removing(leaves: RemovedMember): ClusterChange {
 }
 
 /**
- * Runs again before every change, because the health of the other members may have changed. Problems on the member's
- * own host are only warnings.
+ * The reasons not to remove the member now. They are checked before every change, as the health of the other members
+ * may change. Problems on the member's own host are only warnings.
  */
 export function leavingProblems(cluster: Cluster, removed: RemovedMember, observed: ObservedState): Problem[] {
   const { id, name, node } = removed
   const nodes = [...withoutNode(cluster, name).nodes, ...(node === undefined ? [] : [node])]
-  const on = reached(observed, name)
+  const hostState = reached(observed, name)
   return [
     ...checkQuorumToRemove({ ...cluster, nodes }, removed, observed),
-    ...(on === undefined
+    ...(hostState === undefined
       ? []
-      : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, on, observed, id))),
+      : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, hostState, observed, id))),
   ]
 }

@@ -6,22 +6,24 @@ import { removeFromInventory, returnToInventory } from '#editing/remove-nodes.ts
 import type { OperationRecord } from '#engine/operation.ts'
 import { refuse } from '#engine/refuse.ts'
 import { duringAdoption } from '#features/adoption/api.ts'
+import { readKnownSecrets } from '#features/cluster/api.ts'
 import type { Node } from '#inventory/model.ts'
-import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
+import { observeHosts } from '#observe/hosts.ts'
+import { isAt } from '#observe/match-members.ts'
 import { hasLostData, stateOfMember } from '#observe/member-state.ts'
 import { isHealthy, isRemoved, memberList } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import type { Left } from '#pki/state.ts'
+import { cleanupAdvice, type PendingCleanup } from '#preflight/members/pending-cleanup.ts'
 import { stalledRemoval } from '#preflight/members/stalled-removal.ts'
 import { checkUnfinished, recordNames } from '#preflight/unfinished.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { notConfirmed } from '#session/confirm.ts'
-import { forgetHost } from '#session/forget-ended.ts'
+import { forgetHost } from '#session/forget-former-members.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
-import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
+import { confirmedIf, type RecordVerdict } from '#session/operation/host-records.ts'
 import { beginOperation, recordedMovingHosts } from '#session/operation/record.ts'
 import { knownOperation } from '#session/operation/registry.ts'
 import {
@@ -29,7 +31,7 @@ import {
   type EditedInventory,
   type BeforeRun,
   type OperationOptions,
-  type Plan,
+  type OperationPlan,
 } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -40,221 +42,315 @@ import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
 import {
   addPendingCleanup,
+  cleanupNamed,
+  finishCleanup,
   forgetUnreachableHost,
-  pendingCleanup,
+  guessedHost,
+  readPendingCleanups,
   removePendingCleanup,
-  reportCleanup,
 } from './pending-cleanup.ts'
-import { checkRenamableData } from './read-only-data.ts'
 import { leavingProblems, removing } from './removal-checks.ts'
-import { goneNamed, goneTarget, removeGone } from './remove-gone.ts'
-import { isAbout, leaverNamed, leaverRecorded } from './removed-member.ts'
+import { findFormerMember, formerMemberTarget, removeFormerMember } from './remove-former.ts'
+import { isNamedBy, isId, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { sharesNameOrHost, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
 
 const operationName = 'member remove'
 
-/** Removes a member permanently and cleans up its host. The same command cleans up an unreachable host later. */
+/**
+ * Removes a member permanently and cleans up its host. `word` is the member's name, ID or address, as the user has
+ * typed it. A host that cannot be reached is recorded as a pending cleanup, which the same command does later.
+ *
+ * The removal is an operation: a record on the controller and on the hosts lets a later run resume or `--abort` it.
+ * Another unfinished operation is suspended meanwhile.
+ */
 export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
+  // Also connect to hosts that the inventory no longer has.
   const reachAlso = async (local: LocalCluster) => {
     const { cluster } = local
-    const gone = await goneNamed(local, word)
-    if (gone !== undefined) return goneTarget(cluster, gone)
-    const node = (await recordedTarget(local, word)).target?.node
-    const unlisted = node === undefined || sharesNameOrHost(cluster.nodes, node) ? [] : [node]
-    const more = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
-    return new Map([...(await recordedMovingHosts(local)), ...more.map(({ name, ssh }) => [name, [ssh]] as const)])
+    const formerMember = await findFormerMember(local, word)
+    if (formerMember !== undefined) return formerMemberTarget(cluster, formerMember)
+    const { target, candidates } = await recordedTarget(local, word)
+    const hosts = target?.node === undefined ? candidates.map(({ node }) => node) : [target.node]
+    const unlisted = hosts.filter((node) => !sharesNameOrHost(cluster.nodes, node))
+    const extraNodes = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
+    return new Map([
+      ...(await recordedMovingHosts(local)),
+      ...extraNodes.map(({ name, ssh }) => [name, [ssh]] as const),
+    ])
   }
-  const work = async (whole: Session): Promise<ExitCode> => {
-    if (options.abort !== true && ((await removeGone(whole, word)) || (await forgetUnreachableHost(whole, word))))
+  const work = async (fullSession: Session): Promise<ExitCode> => {
+    // Two cases need no change of the present cluster: `word` names a member of an earlier, removed cluster, or an
+    // unreachable host whose pending cleanup the user gives up.
+    if (
+      options.abort !== true &&
+      ((await removeFormerMember(fullSession, word)) || (await forgetUnreachableHost(fullSession, word)))
+    )
       return exitCode.done
-    const session = await duringAdoption(whole)
+    // This command also works while another tool still runs some of the members.
+    const session = await duringAdoption(fullSession)
     const { cluster } = session
-    const { cleanup, target: known } = await recordedTarget(session, word)
-    const unlisted = leavingNodes(cluster, await session.state.record.read())
-    const leaving = unlisted.filter(({ name }) => name !== known?.name)
-    const all = withNodes(session, [...leaving, ...(known?.node ? [known.node] : [])])
-    // Without a member list, only its own host shows whether the member is still needed.
-    const cancelling = withNodes(session, unlisted)
-    return runOperation(options.abort === true ? cancelling : session, options, {
+    const inLocalFiles = await recordedTarget(session, word)
+    const cleanup = inLocalFiles.cleanup ?? (await observeHostOfId(session, word, inLocalFiles.candidates))
+    const knownTarget = inLocalFiles.target ?? (cleanup && { name: cleanup.node.name, node: cleanup.node })
+    // The nodes of unfinished removals have left the inventory, but their members may still vote.
+    const unfinishedRemovals = leavingNodes(cluster, await session.state.record.read())
+    const otherLeavers = unfinishedRemovals.filter(({ name }) => name !== knownTarget?.name)
+    const sessionToObserve = withNodes(session, [...otherLeavers, ...(knownTarget?.node ? [knownTarget.node] : [])])
+    // For `--abort`, also read the leaving hosts. Without a member list, only they show whether a member is still
+    // needed.
+    const sessionForAbort = withNodes(session, unfinishedRemovals)
+    // Only an earlier removal sets `since`, when it records the host for a cleanup.
+    const isRepeated = cleanup?.since !== undefined
+    const code = await runOperation(options.abort === true ? sessionForAbort : session, options, {
       name: operationName,
       target: (record, observed) => {
-        const own = record.name === operationName ? leaverRecorded(record) : undefined
-        const target = own && isAbout(own, word) ? own : leaverNamed(cluster, word, observed, cleanup)
+        const recordedLeaver = record.name === operationName ? leaverRecorded(record) : undefined
+        const target =
+          recordedLeaver && isNamedBy(recordedLeaver, word)
+            ? recordedLeaver
+            : leaverNamed(cluster, word, observed, cleanup)
         return { node: target?.name ?? word }
       },
-      confirmClaim: (claim, observed) => confirmRemoval(session, word, claim, { observed, cleanup, options }),
+      confirmClaim: (unverifiedRecord, observed) =>
+        confirmRemoval(session, word, unverifiedRecord, { observed, cleanup, options }),
       cancellation: { replaced: replacedRecord, undo: (record) => undo(session, record) },
-      observe: () => observeAfterElection(all),
-      decide: async (found) => {
-        const target = found.own ? leaverRecorded(found.own) : leaverNamed(cluster, word, found.observed, cleanup)
-        if (target !== undefined) return planOf(session, options, target, { ...found, leaving })
+      observe: () => observeAfterElection(sessionToObserve),
+      decide: async (beforeRun) => {
+        const target = beforeRun.resumedRecord
+          ? leaverRecorded(beforeRun.resumedRecord)
+          : leaverNamed(cluster, word, beforeRun.observed, cleanup)
+        if (target !== undefined)
+          return planRemoval(session, options, target, { ...beforeRun, leaving: otherLeavers, word, isRepeated })
         // Refuses an operation record that cannot be read.
-        refuse(session, checkUnfinished(found.own, undefined, found.observed))
-        await nothingToRemove(session, word, found.observed)
+        refuse(session, checkUnfinished(beforeRun.resumedRecord, undefined, beforeRun.observed))
+        await nothingToRemove(session, word, beforeRun.observed)
         return undefined
       },
     })
+    // If the user named the address of a host that was a member until now, and it is unreachable, forget it at once.
+    if (options.abort !== true && !isRepeated && cleanup?.node.peer.address === word)
+      await forgetUnreachableHost(fullSession, word)
+    return code
   }
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
 /**
- * The command line must name the same member as the record on the hosts. The member's host and its SSH options are
- * taken from the inventory or `pki/`.
+ * Verifies a removal record that only hosts have: the command line must name the same member. The member's host and SSH
+ * options come from the inventory or `pki/`, not from that record.
  */
 async function confirmRemoval(
   { cluster, state }: Session,
   word: string,
-  claim: OperationRecord,
-  { observed, cleanup, options }: { observed: ObservedState; cleanup: Left | undefined; options: OperationOptions },
-): Promise<Verdict> {
+  unverifiedRecord: OperationRecord,
+  {
+    observed,
+    cleanup,
+    options,
+  }: { observed: ObservedState; cleanup: PendingCleanup | undefined; options: OperationOptions },
+): Promise<RecordVerdict> {
   const members = (await state.openPki())?.records.formed?.members ?? []
-  const own = [...cluster.nodes, ...(cleanup === undefined ? [] : [cleanup.node]), ...members]
-  const host = own.find(({ name }) => name === memberOperationArgs(claim).node)
-  const rebuilt = { args: { ...claim.args, ...(host && { host }) } }
+  const knownHosts = [...cluster.nodes, ...(cleanup === undefined ? [] : [cleanup.node]), ...members]
+  const host = knownHosts.find(({ name }) => name === memberOperationArgs(unverifiedRecord).node)
+  // Accept the record with the locally known host. If etcd lists the recorded member, it must be the one in `word`.
+  const rebuilt = { args: { ...unverifiedRecord.args, ...(host && { host }) } }
   if (options.abort === true) return rebuilt
   const listed = (id: unknown) => memberList(observed)?.find((member) => member.id === id)
   return confirmedIf(
-    listed(leaverNamed(cluster, word, observed, cleanup)?.id) === listed(memberOperationArgs(claim).id),
+    listed(leaverNamed(cluster, word, observed, cleanup)?.id) === listed(memberOperationArgs(unverifiedRecord).id),
     rebuilt,
   )
 }
 
-/** The member has not left yet, so the inventory gets its node back, and its host needs no cleanup. */
+/**
+ * Undoes a removal for `--abort`. The member has not left yet, so the inventory gets its node back, and its host needs
+ * no cleanup.
+ */
 async function undo(session: Session, record: OperationRecord): Promise<void> {
   const target = leaverRecorded(record)
   if (target === undefined) return
   if (target.node !== undefined) await returnToInventory(session, [target.node], memberOperationArgs(record).edit)
-  await removePendingCleanup(session, target.name)
+  const pendingCleanup = (await readPendingCleanups(session)).find(({ memberId }) => memberId === target.id)
+  const node = target.node ?? pendingCleanup?.node
+  if (node !== undefined) await removePendingCleanup(session, node.peer.address)
 }
 
-/** Reads on the controller which member an unfinished removal is about, or whose host still needs a cleanup. */
+/**
+ * Finds the member that `word` names in the controller's files: that of an unfinished removal, or a host that the
+ * inventory no longer has. If `word` may be an ID that these files lack, `candidates` has the hosts that it may mean.
+ */
 async function recordedTarget(session: LocalCluster, word: string) {
-  const local = await session.state.record.read()
-  const unfinished = local?.name === operationName ? leaverRecorded(local) : undefined
-  const cleanup = await pendingCleanup(session, word)
+  const record = await session.state.record.read()
+  const recordedLeaver = record?.name === operationName ? leaverRecorded(record) : undefined
+  // Skip hosts that were only guessed from a peer URL, as no login for them is known.
+  const cleanups = (await readPendingCleanups(session)).filter(({ node }) => node.guessed !== true)
+  const cleanup = cleanupNamed(cleanups, word) ?? cleanups.find(({ memberId }) => isId(memberId, word))
   const target =
-    (unfinished && isAbout(unfinished, word) ? unfinished : undefined) ??
+    (recordedLeaver && isNamedBy(recordedLeaver, word) ? recordedLeaver : undefined) ??
     (cleanup && { name: cleanup.node.name, id: cleanup.memberId, node: cleanup.node })
-  return { cleanup, target }
+  const mayBeId = /^[\da-f]{1,16}$/i.test(word) && session.cluster.nodes.every(({ name }) => name !== word)
+  const candidates = target === undefined && mayBeId ? cleanups.filter(({ memberId }) => memberId === '') : []
+  return { cleanup, target, candidates }
 }
 
-async function planOf(
-  whole: Session,
+/** Finds the candidate that has the member with this ID, by the address in etcd's member list. */
+async function observeHostOfId(
+  session: Session,
+  word: string,
+  candidates: readonly PendingCleanup[],
+): Promise<PendingCleanup | undefined> {
+  if (candidates.length === 0) return undefined
+  const member = memberList(await observeHosts(session))?.find(({ id }) => isId(id, word))
+  return member && candidates.find(({ node }) => isAt(session.cluster, node, member))
+}
+
+/**
+ * `leaving` has the nodes of other unfinished removals, which may still vote. `isRepeated` means that an earlier
+ * removal has recorded the member's host for a cleanup.
+ */
+async function planRemoval(
+  fullSession: Session,
   options: OperationOptions,
   target: RemovedMember,
-  found: BeforeRun & { leaving: readonly Node[] },
-): Promise<Plan> {
-  const { observed, own, unfinished, suspended, wasClaimed, leaving } = found
-  const session = amongMembers(withNodes(whole, leaving), target.name, observed)
+  beforeRun: BeforeRun & { leaving: readonly Node[]; word: string; isRepeated: boolean },
+): Promise<OperationPlan> {
+  const { observed, resumedRecord, unfinished, suspended, wasClaimed, leaving, word, isRepeated } = beforeRun
+  const session = amongMembers(withNodes(fullSession, leaving), target.name, observed)
   const finish = suggest`member remove ${target.name}`
   const args = {
     node: target.name,
     id: target.id,
     ...(target.node && { host: target.node }),
-    ...replacedArgument(found),
+    ...replacedArgument(beforeRun),
   }
-  const record = own ?? beginOperation({ name: operationName, args, finish }, suspended)
-  const known = await knownOperation(record)
-  const running = { ...known?.running, ...removing(target), withoutUnreachable: true } as const
-  const on = hostsToChange(session, target, observed)
+  const record = resumedRecord ?? beginOperation({ name: operationName, args, finish }, suspended)
+  const recordedOperation = await knownOperation(record)
+  // The options for the checks and stages of this run. Unreachable hosts only cause a warning.
+  const runSettings = { ...recordedOperation?.running, ...removing(target), withoutUnreachable: true } as const
+  const selectedNodes = hostsToChange(session, target, observed)
+  const host = target.node ?? guessedHost(fullSession.cluster, target, observed)
+  const secretWarnings = await readKnownSecrets(fullSession, {
+    hosts: host ? [host] : [],
+    observed,
+    endsCluster: false,
+  })
   return {
     record,
     check: async () => {
-      const stalled = stalledRemoval(whole.cluster, own, observed)
+      const stalled = stalledRemoval(fullSession.cluster, resumedRecord, observed)
       if (stalled !== undefined) return [{ error: stalled.error }]
-      // The check would assume that the old member of a suspended replacement has lost its data already.
-      const { joins = '', ...withoutJoin } = running
-      if (own === undefined || (wasClaimed === true && !isRemoved(target.id, observed)))
+      // If a `member replace` is suspended, `joins` names its node. Omit that while the node's old member is healthy,
+      // or the check would assume that this member has already lost its data.
+      const { joins = '', ...withoutJoin } = runSettings
+      // A resumed run was checked at its start. If only the hosts had its record (`wasClaimed`), nothing proves that.
+      const isUnchecked = resumedRecord === undefined || (wasClaimed === true && !isRemoved(target.id, observed))
+      if (isUnchecked)
         await refuseEarly(session, observed, {
-          ...(isHealthy(reached(observed, joins)) ? withoutJoin : running),
+          ...(isHealthy(reached(observed, joins)) ? withoutJoin : runSettings),
           operation: [operationName, ...recordNames(unfinished)],
           recorded: record,
-          on,
+          on: selectedNodes,
         })
-      // A resumed run may still have to edit the inventory, which must not lose a member that the quorum needs.
-      else if (whole.cluster.nodes.some(({ name }) => name === target.name))
+      // A resumed run may still have to edit the inventory, which must not lose a member that the quorum needs. For
+      // that check, `withPeerPorts` reads which members can reach each other.
+      else if (fullSession.cluster.nodes.some(({ name }) => name === target.name))
         return leavingProblems(session.cluster, target, await withPeerPorts(session, observed)).filter(
           ({ warning }) => warning !== true,
         )
       return []
     },
-    // While another operation is suspended, it decides the members' certificates, so `leadsTo` is not set.
+    // The controller must be able to write to `pki/`, and to issue the certificates of the resulting cluster
+    // (`leadsTo`). While another operation is suspended, that one decides the certificates.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
-    ask: () => confirmLeaving(session, target, { observed, own }),
+    ask: () =>
+      confirmLeaving(withNodes(session, target.node ? [target.node] : []), target, { observed, resumedRecord }),
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
-    editInventory: async (keep) => {
-      const edited = await editInventory(whole, target, { observed, own, wasClaimed }, keep)
-      // Recorded before the first change: the host may fail at any time, and the operation record is deleted at the
-      // end.
-      await addPendingCleanup(session, target)
+    editInventory: async (saveRecord) => {
+      const edited = await editInventory(fullSession, target, beforeRun, saveRecord)
+      // Record the cleanup before the first change, as the host may fail at any time and the operation record is
+      // deleted at the end.
+      if (host !== undefined) await addPendingCleanup(session, target.id, host)
       return { ...edited, cluster: withoutNode(session.cluster, target.name) }
     },
-    run: ({ cluster }, { intent, ...about }) =>
-      runStages({ ...session, cluster, on }, known?.stages ?? [], options, {
-        ...running,
+    run: ({ cluster }, { locatedRecord, ...about }) =>
+      runStages({ ...session, cluster, on: selectedNodes }, recordedOperation?.stages ?? [], options, {
+        ...runSettings,
         ...about,
-        intent: { ...intent, notOn: target.name, elsewhere: whole.connections },
+        // Keep the operation record on the other hosts, not on the one that is cleaned up.
+        locatedRecord: { ...locatedRecord, notOn: target.name, elsewhere: fullSession.connections },
       }),
-    report: async ({ cluster, emit }, { observed: now }) => {
-      const left = reached(now, target.name)
-      const there = clusterOn(cluster, target.node ?? target.name)
-      if (left !== undefined && checkRenamableData(there, target.name, left).length === 0)
-        await removePendingCleanup(session, target.name)
-      reportCleanup({ cluster, emit }, target, now, finish)
-      for (const host of cluster.nodes.map(({ name }) => name).filter((name) => hasLostData(cluster, name, now)))
+    report: async ({ cluster, emit }, { observed: current }) => {
+      for (const withoutData of cluster.nodes
+        .map(({ name }) => name)
+        .filter((name) => hasLostData(cluster, name, current)))
         emit({
           type: 'warning',
-          host,
+          host: withoutData,
           message: 'its data is missing, so this member was left as it is',
           next: [`to see its repair: ${suggest`status`}`],
         })
+      refuse(session, secretWarnings)
+      await finishCleanup({ ...session, cluster }, target, current, {
+        word,
+        isRepeated: isRepeated && resumedRecord === undefined,
+      })
       reportEndpoints(emit, cluster)
     },
   }
 }
 
 /**
- * Leaves out other members that have no data, as two of them would refuse each other's removal. Returns
- * undefined for all hosts.
+ * The hosts that the run may change, or undefined for all. It leaves out other members without data, as two of them
+ * would otherwise block each other's removal.
  */
 function hostsToChange(
   { cluster, connections }: Session,
   target: RemovedMember,
   observed: ObservedState,
 ): Session['on'] {
-  const empty = cluster.nodes
+  const withoutData = cluster.nodes
     .map(({ name }) => name)
     .filter(
       (name) =>
         name !== target.name && ['without data', 'joining'].includes(stateOfMember(cluster, name, observed).kind),
     )
-  return empty.length === 0 ? undefined : new Set([...connections.keys()].filter((name) => !empty.includes(name)))
+  return withoutData.length === 0
+    ? undefined
+    : new Set([...connections.keys()].filter((name) => !withoutData.includes(name)))
 }
 
-/** The edit of the inventory asks for confirmation. Without an edit, this function asks before the removal. */
+/**
+ * Deletes the node from the inventory, which asks for confirmation. If there is no such edit, it asks for confirmation
+ * itself.
+ */
 async function editInventory(
   session: Session,
   target: RemovedMember,
-  { observed, own, wasClaimed }: Omit<BeforeRun, 'suspended'>,
-  keep: (more?: OperationRecord['args']) => Promise<void>,
+  { observed, resumedRecord, wasClaimed, isRepeated }: BeforeRun & { isRepeated: boolean },
+  saveRecord: (more?: OperationRecord['args']) => Promise<void>,
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
   const node = cluster.nodes.find(({ name }) => name === target.name)
   const editing = { ...session, purpose: `remove ${target.name} from the cluster permanently` }
   // `--abort` restores the node from the recorded lines.
-  if (node !== undefined && (await removeFromInventory(editing, [node], (edit) => keep({ edit }))) === 'edited')
+  if (node !== undefined && (await removeFromInventory(editing, [node], (edit) => saveRecord({ edit }))) === 'edited')
     return {}
   const isMember = !isRemoved(target.id, observed)
-  if ((own === undefined || wasClaimed === true) && isMember) {
+  // Do not ask again in a resumed run, unless only the hosts had its record.
+  if ((resumedRecord === undefined || wasClaimed === true) && isMember) {
     const question = `Remove ${target.name} (${target.id}) from the cluster permanently?`
     if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   }
-  // Only the cleanup of the host is left, and the host cannot be reached.
-  if (!isMember && own === undefined && node === undefined && target.node !== undefined)
-    refuse(session, unreachableProblems(target.node, observed, { forming: false }))
-  await keep()
+  // If only the cleanup of the host is left, fail if the host cannot be reached. The last line of the advice says how
+  // to forget it.
+  if (isRepeated && !isMember && resumedRecord === undefined && target.node !== undefined)
+    refuse(
+      session,
+      unreachableProblems(target.node, observed, { forming: false, also: cleanupAdvice(target.node).slice(-1) }),
+    )
+  await saveRecord()
   if (node === undefined) return {}
+  // The inventory could not be edited. `open` keeps the operation unfinished until the user has done that by hand.
   return { open: { message: `${cluster.file} still has ${target.name}`, next: 'delete it there, then:' } }
 }
 
@@ -262,6 +358,14 @@ async function editInventory(
 async function nothingToRemove(session: Session, word: string, observed: ObservedState): Promise<ExitCode> {
   const { cluster, emit } = session
   if (await forgetHost(session, word)) return exitCode.done
+  const guessed = cleanupNamed(await readPendingCleanups(session), word)?.node
+  if (guessed !== undefined)
+    throw new DeployError({
+      code: 'host-not-cleaned',
+      host: word,
+      message: 'its host still needs a cleanup, but no login for it is recorded',
+      next: cleanupAdvice(guessed),
+    })
   const members = memberList(observed)
   const store = await session.state.openPki()
   const wasMember = store?.issued.some(({ name, kind }) => name === word && kind === 'peer') === true
@@ -270,11 +374,11 @@ async function nothingToRemove(session: Session, word: string, observed: Observe
     return exitCode.done
   }
   const names = [...cluster.nodes, ...(members ?? [])].map(({ name }) => name).filter((name) => name !== '')
-  const close = nearest(word, names)
+  const similarName = nearest(word, names)
   const why = members === undefined ? 'no member answers with the member list' : 'etcd has no such member either'
   throw new DeployError({
     message: `the inventory has no node ${word}, and ${why}`,
-    next: close === undefined ? `to list all members: ${suggest`member list`}` : `did you mean ${close}?`,
+    next: similarName === undefined ? `to list all members: ${suggest`member list`}` : `did you mean ${similarName}?`,
     exitCode: members === undefined ? exitCode.refused : exitCode.usage,
   })
 }

@@ -2,7 +2,7 @@ import { shellFile } from '#base/shell-file.ts'
 import type { EtcdStage, EtcdStep } from '#desired/state.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
-import type { Outcome } from '#engine/run-context.ts'
+import type { RunOutcome } from '#engine/run-context.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { activeAlarms, withoutAlarms } from '#observe/active-alarms.ts'
 import { memberToAsk } from '#observe/ask-cluster.ts'
@@ -20,14 +20,17 @@ import { runStages } from '#session/stages/run-stages.ts'
 import { integrityProblems } from '#session/stages/same-data.ts'
 
 /** Refuses a replacement if the remaining members' data differs, because the new member may copy any of them. */
-export function checkRemaining(hashes: Hashes, name: NodeName, observed: ObservedState): Problem[] {
-  // During the alarm CORRUPT, no member is healthy, but each one that runs has a hash.
+export function checkRemainingData(hashes: Hashes, name: NodeName, observed: ObservedState): Problem[] {
+  // Tell a stopped member by its missing hash, not by its health: during the alarm CORRUPT, no member is healthy.
   const isDown = hashes.members.some((each) => each.name === name && 'why' in each)
   const all = integrityOf(hashes, isDown ? name : undefined)
   const remaining = compareHashes({ ...hashes, members: hashes.members.filter((each) => each.name !== name) })
-  const isUnproven = remaining.members.some((each) => each.hash === null && isHealthy(reached(observed, each.name)))
+  const lacksHashOfHealthyMember = remaining.members.some(
+    (each) => each.hash === null && isHealthy(reached(observed, each.name)),
+  )
   const isSuspect = hasDifferences(all) || isCorrupt(observed)
-  if (!hasDifferences(remaining) && !(isSuspect && isUnproven)) return []
+  // If any data is damaged, the remaining members are trusted only if every healthy one has been compared.
+  if (!hasDifferences(remaining) && !(isSuspect && lacksHashOfHealthyMember)) return []
   return integrityProblems(all, `${name} cannot be replaced, as it could get wrong data: ${all.message}`)
 }
 
@@ -37,18 +40,18 @@ export async function replaceAndDisarm(
   options: ChangeOptions,
   stages: readonly EtcdStage[],
   { observed, about }: { observed: ObservedState; about: RunAbout & ClusterChange },
-): Promise<Outcome<ObservedState>> {
+): Promise<RunOutcome<ObservedState>> {
   // Keep the record until the alarm is cleared. Otherwise a rerun after an interruption would replace the member again.
-  const intent = { ...about.intent, ...(isCorrupt(observed) && { stays: true as const }) }
-  const joined = await runStages(session, stages, options, { ...about, intent })
+  const locatedRecord = { ...about.locatedRecord, ...(isCorrupt(observed) && { stays: true as const }) }
+  const joined = await runStages(session, stages, options, { ...about, locatedRecord })
   if (!isCorrupt(observed) && !isCorrupt(joined.observed)) return joined
   const integrity = integrityOf(await readHashes(session, joined.observed))
   const isEqual = integrity.verdict === 'equal'
-  // The operation ends in both cases, because its record would block the next repair.
-  const ended = await runStages(session, isEqual ? [disarmed] : [], options, about)
+  // End the operation even if the data still differs, because its record would block the next repair.
+  const outcome = await runStages(session, isEqual ? [disarmStage] : [], options, about)
   const message = `${about.joins} was replaced, but the alarm CORRUPT stays: ${integrity.message}`
   refuse(session, isEqual ? [] : integrityProblems(integrity, message))
-  return ended
+  return outcome
 }
 
 function isCorrupt(observed: ObservedState): boolean {
@@ -73,7 +76,7 @@ const disarm: EtcdStep = {
   },
 }
 
-const disarmed: EtcdStage = {
+const disarmStage: EtcdStage = {
   name: 'the cluster accepts writes again',
   steps: [disarm],
   reached: ({ cluster }, observed) => memberToAsk(cluster, observed) !== undefined && !isCorrupt(observed),

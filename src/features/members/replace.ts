@@ -1,5 +1,6 @@
 import { refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { layoutOf } from '#deployed/layout.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
@@ -10,30 +11,31 @@ import {
   takeMovesBack,
   unconfirmedMoves,
 } from '#features/addresses/api.ts'
-import { duringAdoption, type ConfirmFound } from '#features/adoption/api.ts'
+import { duringAdoption, type ConfirmUnmanaged } from '#features/adoption/api.ts'
+import { readKnownSecrets } from '#features/cluster/api.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
-import { endpoints, placeAfter, type Move } from '#inventory/move.ts'
+import { onlyEndpoints, sshTargetAfterMove, type Move } from '#inventory/move.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { compareHashes } from '#observe/integrity/compare-hashes.ts'
 import { readHashes } from '#observe/integrity/read-hashes.ts'
-import { isHealthy, isRemoved, memberList, nameOf } from '#observe/members.ts'
+import { isHealthy, isRemoved, memberList, voterName } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
-import { sidesOf, sidesText } from '#observe/sides.ts'
+import { partitionsOf, partitionsText } from '#observe/partitions.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
-import { nodeProblems } from '#preflight/members/membership.ts'
-import { checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
-import { nodeOf, withSuspended } from '#preflight/typed-operation.ts'
+import { nodeMembershipProblems } from '#preflight/members/membership.ts'
+import { checkQuorumToReplace, refusalWithoutMemberList } from '#preflight/quorum/members.ts'
+import { operationNode, withSuspended } from '#preflight/typed-operation.ts'
 import { recordNames } from '#preflight/unfinished.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
-import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
+import { confirmedIf, type RecordVerdict } from '#session/operation/host-records.ts'
 import { beginOperation, movingHosts } from '#session/operation/record.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
-import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
@@ -46,15 +48,15 @@ import {
   namesOtherHost,
   moveOf,
   withNewAddresses,
-  withOldPlace,
+  withOldAddress,
 } from './new-host.ts'
 import { oldHostOf, warnOfOldHost } from './old-host.ts'
-import { addPendingCleanup, forgetReusedHost, removePendingCleanup } from './pending-cleanup.ts'
+import { addPendingCleanup, removePendingCleanup } from './pending-cleanup.ts'
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
-import { checkRemaining, replaceAndDisarm } from './repair.ts'
+import { checkRemainingData, replaceAndDisarm } from './repair.ts'
 import {
-  joinOf,
+  planJoin,
   leavingNodes,
   replacedArgument,
   replacedRecord,
@@ -69,24 +71,36 @@ export interface ReplaceOptions extends OperationOptions {
 
 const operationName = 'member replace'
 
-/** Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. */
-export function memberReplace(name: string, options: ReplaceOptions, confirmFound?: ConfirmFound): Promise<ExitCode> {
+/**
+ * Replaces a dead, wiped or damaged member: removes it from the cluster, then adds it again as a new one. With `--with
+ * ADDRESS`, the new member is on another host; that change of address is called a move. The command is an operation: it
+ * keeps a record on the controller and the hosts, so that it can be resumed or aborted. `confirmFound` asks the user if
+ * another tool still runs some of the members.
+ */
+export function memberReplace(
+  name: string,
+  options: ReplaceOptions,
+  confirmFound?: ConfirmUnmanaged,
+): Promise<ExitCode> {
+  // Also connect to the hosts that unfinished operations or `--with` add to those of the inventory.
   const reachAlso = async ({ cluster, state }: LocalCluster) => {
     const recorded = await state.record.read()
     if (options.abort === true) return movingHosts(cluster, recorded)
     const node = nodeNamed(cluster, name)
-    const isOwn = recorded?.name === operationName && nodeOf(recorded) === name
+    const isThisReplacement = recorded?.name === operationName && operationNode(recorded) === name
     const [move] =
-      isOwn && !namesOtherHost(node, options.with, recorded) ? movesRecorded(recorded) : moveOf(node, options.with)
+      isThisReplacement && !namesOtherHost(node, options.with, recorded)
+        ? movesRecorded(recorded)
+        : moveOf(node, options.with)
     return new Map([
       ...movingHosts(cluster, recorded),
       ...leavingNodes(cluster, recorded).map((leaving) => [leaving.name, [leaving.ssh]] as const),
       // Connects only to the new host: the old one is dead, or no longer used.
-      ...(move === undefined ? [] : [[name, [placeAfter(node.ssh, move)]] as const]),
+      ...(move === undefined ? [] : [[name, [sshTargetAfterMove(node.ssh, move)]] as const]),
     ])
   }
-  const work = async (whole: Session): Promise<ExitCode> => {
-    const session = await duringAdoption(whole, options.abort === true ? undefined : confirmFound)
+  const work = async (fullSession: Session): Promise<ExitCode> => {
+    const session = await duringAdoption(fullSession, options.abort === true ? undefined : confirmFound)
     const leaving = options.abort === true ? [] : leavingNodes(session.cluster, await session.state.record.read())
     return runOperation(session, options, {
       name: operationName,
@@ -95,10 +109,12 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
         namesOtherHost:
           options.with !== undefined && namesOtherHost(nodeNamed(session.cluster, name), options.with, record),
       }),
-      confirmClaim: (claim, observed) => confirmReplacement(session, options, { name, claim, observed }),
-      // The old member has not left yet, so only the address that `--with` wrote must be restored.
+      confirmClaim: (unverifiedRecord, observed) =>
+        confirmReplacement(session, options, { name, claim: unverifiedRecord, observed }),
+      // `--abort` is possible only before the old member has left, so it only has to undo the edit of `--with`.
       cancellation: {
         replaced: replacedRecord,
+        // The node whose new host leaves the inventory again, and so must keep no operation record.
         movedBack: (record) => movesRecorded(record)[0]?.node,
         undo: async (record) => {
           await takeMovesBack(session, movesRecorded(record))
@@ -106,21 +122,22 @@ export function memberReplace(name: string, options: ReplaceOptions, confirmFoun
         },
       },
       observe: () => observeAfterElection(withNodes(session, leaving)),
-      decide: (found) => planOf(session, options, { name, leaving }, found),
+      decide: (beforeRun) => planReplacement(session, options, { name, leaving }, beforeRun),
     })
   }
   return withSession({ command: operationName, reachAlso }, options, work)
 }
 
 /**
- * Checks an operation record that only hosts have. If etcd still lists its member, the command line must name that
- * member.
+ * Root on a host could have forged an operation record that only hosts have (a `claim`). So it counts only if it
+ * matches the command line: the same move, and the same member if etcd still lists that.
  */
 async function confirmReplacement(
   session: Session,
   { abort, with: address }: ReplaceOptions,
   { name, claim, observed }: { name: string; claim: OperationRecord; observed: ObservedState },
-): Promise<Verdict> {
+): Promise<RecordVerdict> {
+  // The record's change of address must be the one that the user has typed.
   const wishes = address === undefined ? [] : [{ node: name, address: canonicalAddress(address) }]
   const unconfirmed = await unconfirmedMoves(session, movesRecorded(claim), { wishes, cancels: abort === true })
   if (unconfirmed !== undefined || abort === true) return unconfirmed ?? {}
@@ -129,105 +146,138 @@ async function confirmReplacement(
   return confirmedIf(old === undefined || old.name === name || memberNamed(session.cluster, name, observed) === old)
 }
 
-/** `leaving`: the nodes of unfinished removals, which count as members until etcd has removed them. */
-async function planOf(
-  listed: Session,
+/**
+ * Returns the phases of the operation, which `runOperation` calls. `leaving` has the nodes of unfinished removals,
+ * which count as members until etcd has removed them.
+ */
+async function planReplacement(
+  inventorySession: Session,
   options: ReplaceOptions,
   { name, leaving }: { name: string; leaving: readonly Node[] },
-  found: BeforeRun,
-): Promise<Plan> {
-  const session = withNodes(listed, leaving)
-  const { observed, own } = found
-  const record = own ?? newRecord(session, options, name, found)
+  beforeRun: BeforeRun,
+): Promise<OperationPlan> {
+  const session = withNodes(inventorySession, leaving)
+  const { observed, resumedRecord } = beforeRun
+  const record = resumedRecord ?? newRecord(session, options, name, beforeRun)
   const moves = movesRecorded(record)
   const { id = '' } = memberOperationArgs(record)
-  const isNameless = memberList(observed)?.find((member) => member.id === id)?.name === ''
-  const join = withOldPlace(await joinOf(session, name, found), isNameless ? moves : [])
-  const members = join.among(session)
-  const recorded = (await session.state.openPki())?.records.formed?.members
-  const oldHost = oldHostOf(nodeNamed(session.cluster, name), moves, observed, recorded)
-  let differs = false
+  const hasNeverStarted = memberList(observed)?.find((member) => member.id === id)?.name === ''
+  // `join` adapts the addition of the new member to any unfinished operation that this one suspends. `among` narrows a
+  // session to the members and the new node, and `setUpFor` gives the cluster for which that node is set up.
+  const join = withOldAddress(await planJoin(session, name, beforeRun), hasNeverStarted ? moves : [])
+  const memberSession = join.among(session)
+  const recordedMembers = (await session.state.openPki())?.records.formed?.members
+  const node = nodeNamed(session.cluster, name)
+  const oldHost = oldHostOf(node, moves, observed, recordedMembers)
+  // A host without the member's settings was reinstalled, and its old disk may still exist.
+  const isReinstalled = reached(observed, name)?.files.has(layoutOf(session.cluster).env) === false
+  const abandonedHosts = oldHost ? [{ ...oldHost, name }] : isReinstalled ? [node] : []
+  const secretWarnings = await readKnownSecrets(session, { hosts: abandonedHosts, observed, endsCluster: false })
+  // Set by `check`, which runs before `ask`.
+  let hasDifferentData = false
   return {
     record,
     check: async () => {
-      if (own !== undefined && isRemoved(id, observed)) return []
-      if (own !== undefined)
-        return checkBeforeRemoval(join.setUpFor(members.cluster), id, await withPeerPorts(members, observed))
-      const problems = await problemsOf(session, join, moves, { ...found, name })
+      if (resumedRecord !== undefined && isRemoved(id, observed)) return []
+      if (resumedRecord !== undefined)
+        // `withPeerPorts` reads which members can reach each other, which the quorum check needs.
+        return checkBeforeRemoval(
+          join.setUpFor(memberSession.cluster),
+          id,
+          await withPeerPorts(memberSession, observed),
+        )
+      const problems = await checkReplacement(session, join, moves, { ...beforeRun, name })
       if (problems.length > 0) return problems
-      const hashes = await readHashes(members, hostsOf(members.cluster, observed))
-      differs = compareHashes(hashes).differing.includes(name)
-      return checkRemaining(hashes, name, observed)
+      const hashes = await readHashes(memberSession, hostsOf(memberSession.cluster, observed))
+      hasDifferentData = compareHashes(hashes).differing.includes(name)
+      return checkRemainingData(hashes, name, observed)
     },
-    needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(withNewAddresses(members.cluster, moves)) },
+    // The controller must be able to record the old host in `pki/`, and to issue the resulting cluster's certificates.
+    needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(withNewAddresses(memberSession.cluster, moves)) },
     ask: async () => {
       await confirmLeaving(
         { ...session, cluster: withNewAddresses(session.cluster, moves) },
         { name, id, oldHost },
-        found,
+        beforeRun,
       )
-      if (differs) session.emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
-      else await confirmIfServing({ ...session, cluster: join.setUpFor(session.cluster) }, name, moves, found)
+      if (hasDifferentData)
+        session.emit({ type: 'note', message: `the data of ${name} differs from that of the majority` })
+      else await confirmIfServing({ ...session, cluster: join.setUpFor(session.cluster) }, name, moves, beforeRun)
     },
-    snapshot: { of: members, without: name },
-    editInventory: async (keep) => {
+    snapshot: { of: memberSession, without: name },
+    editInventory: async (saveRecord) => {
       const purpose = `replace ${name}: remove its member from the cluster permanently, then add a new one at ${moves[0]?.to.peer.address}`
-      const { cluster } = await editMoves({ ...listed, purpose }, moves, () => keep())
-      if (oldHost !== undefined) await addPendingCleanup(session, { id, node: oldHost })
+      const { cluster } = await editMoves({ ...inventorySession, purpose }, moves, () => saveRecord())
+      if (oldHost !== undefined) await addPendingCleanup(session, id, oldHost)
       return { cluster: withNewAddresses(cluster, moves) }
     },
     run: async (edited, about) => {
-      const now = join.among(withNodes(edited, leaving))
+      const editedMemberSession = join.among(withNodes(edited, leaving))
       const stages = join.stages(await replacementStages(record))
       const change = withExtraCheck(join.change, ({ cluster }, fresh) =>
         checkBeforeRemoval(join.setUpFor(cluster), id, fresh),
       )
-      return replaceAndDisarm(now, options, stages, { observed, about: { ...about, ...change } })
+      return replaceAndDisarm(editedMemberSession, options, stages, { observed, about: { ...about, ...change } })
     },
-    report: async (edited, outcome) => {
+    report: (edited, outcome) => {
       reportOldData(edited, name, observed, outcome.observed)
       if (oldHost !== undefined) warnOfOldHost(edited, name, oldHost)
-      await forgetReusedHost(session, nodeNamed(edited.cluster, name))
+      refuse(session, secretWarnings)
       reportEndpoints(session.emit, edited.cluster)
+      return Promise.resolve()
     },
   }
 }
 
-/** The others may have failed during the snapshot or a question, or since an interrupted run. */
+/**
+ * Checks the quorum again right before the old member is removed. Other members may have failed during the snapshot or
+ * a question, or since an interrupted run.
+ */
 function checkBeforeRemoval(cluster: Cluster, id: string, observed: ObservedState): Problem[] {
   const isListed = memberList(observed)?.some((member) => member.id === id) === true
-  return isListed ? checkQuorumToReplace(cluster, nameOf(cluster, observed, { id }), observed) : []
+  return isListed ? checkQuorumToReplace(cluster, voterName(cluster, observed, { id }), observed) : []
 }
 
+/**
+ * Asks before it replaces a member that may still serve clients: a healthy one, one at another address, or one that has
+ * become a separate cluster (`apart`).
+ */
 async function confirmIfServing(
   { cluster, ask }: Session,
   name: string,
   moves: readonly Move[],
-  { observed, own, wasClaimed }: BeforeRun,
+  { observed, resumedRecord, wasClaimed }: BeforeRun,
 ): Promise<void> {
-  const [elsewhere] = moves.length > 0 ? [] : nodeProblems(cluster, nodeNamed(cluster, name), observed)
-  const on = reached(observed, name)
-  const serves =
-    on?.apart !== undefined
-      ? `${sidesText(sidesOf(observed))}. The cluster will lack the writes that only ${name} took; its data is renamed`
-      : isHealthy(on)
+  const [elsewhere] = moves.length > 0 ? [] : nodeMembershipProblems(cluster, nodeNamed(cluster, name), observed)
+  const hostState = reached(observed, name)
+  const reasonToAsk =
+    hostState?.apart !== undefined
+      ? `${partitionsText(partitionsOf(observed))}. The cluster will lack the writes that only ${name} took; its data is renamed`
+      : isHealthy(hostState)
         ? `${name} is healthy`
         : elsewhere && `${elsewhere.error.message}, so it may serve there`
+  // A resumed run has asked at its start. If only the hosts had its record (`wasClaimed`), ask again while the old
+  // member is still in the cluster.
   const isAnswered =
-    own !== undefined && (wasClaimed !== true || isRemoved(memberOperationArgs(own).id ?? '', observed))
-  if (isAnswered || serves === undefined) return
-  if (!(await ask.confirm(`${serves}. Replace it anyway?`, '--yes'))) throw notConfirmed()
+    resumedRecord !== undefined &&
+    (wasClaimed !== true || isRemoved(memberOperationArgs(resumedRecord).id ?? '', observed))
+  if (isAnswered || reasonToAsk === undefined) return
+  if (!(await ask.confirm(`${reasonToAsk}. Replace it anyway?`, '--yes'))) throw notConfirmed()
 }
 
-function newRecord(session: Session, options: ReplaceOptions, name: string, found: BeforeRun): OperationRecord {
-  const { observed, unfinished, suspended } = found
+function newRecord(session: Session, options: ReplaceOptions, name: string, beforeRun: BeforeRun): OperationRecord {
+  const { observed, unfinished, suspended } = beforeRun
   const { cluster } = session
   const node = nodeNamed(cluster, name)
-  if (memberList(observed) === undefined) refuse(session, withoutList(cluster, name, observed, 'replaced'))
-  const begun = withSuspended(unfinished).find((record) => record.name === operationName && nodeOf(record) === name)
-  if (begun !== undefined) refuse(session, checkSameAddress(session, node, options.with, { begun, observed }))
-  // An earlier replacement has removed the old member, and its new host is lost, too.
-  const member = memberNamed(cluster, name, observed) ?? (begun && { id: memberOperationArgs(begun).id ?? '' })
+  if (memberList(observed) === undefined) refuse(session, refusalWithoutMemberList(cluster, name, observed, 'replaced'))
+  const earlierRecord = withSuspended(unfinished).find(
+    (record) => record.name === operationName && operationNode(record) === name,
+  )
+  if (earlierRecord !== undefined)
+    refuse(session, checkSameAddress(session, node, options.with, { begun: earlierRecord, observed }))
+  // If etcd has no such member, an earlier replacement may have removed it and then lost its new host too.
+  const member =
+    memberNamed(cluster, name, observed) ?? (earlierRecord && { id: memberOperationArgs(earlierRecord).id ?? '' })
   if (member === undefined)
     throw refusedError({
       message: `etcd has no member ${name}`,
@@ -239,13 +289,13 @@ function newRecord(session: Session, options: ReplaceOptions, name: string, foun
     node: name,
     id: member.id,
     moves: moveOf(node, options.with),
-    at: endpoints(node),
-    ...replacedArgument(found),
+    at: onlyEndpoints(node),
+    ...replacedArgument(beforeRun),
   }
   return beginOperation({ name: operationName, args, finish }, suspended)
 }
 
-async function problemsOf(
+async function checkReplacement(
   session: Session,
   join: JoinPlan,
   moves: readonly Move[],
@@ -260,7 +310,7 @@ async function problemsOf(
   if (refused.length > 0) return refused
   if (moves.length > 0) await refuseInvalidAddresses(session.cluster, moves)
   const among = join.among({ ...session, cluster: withNewAddresses(session.cluster, moves) })
-  // The hosts may have a colleague's operation besides these, which is still refused.
+  // Accept only these unfinished operations. If the hosts also have a colleague's, it is still refused.
   await refuseEarly(among, undefined, { ...join.change, operation: recordNames(unfinished) })
   if (join.note !== undefined) session.emit({ type: 'note', message: join.note })
   return []

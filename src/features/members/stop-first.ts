@@ -7,7 +7,11 @@ import { isHealthy, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
 
-/** Stops a serving voter before its removal, if the others keep their quorum. */
+/**
+ * A member that is stopped finishes its requests, whereas one that is removed drops them. So this returns a change that
+ * stops the voter `id` just before its removal, if it serves and the others keep their quorum without it. If it is the
+ * leader, `transferee` names the members that may take over.
+ */
 export function stopFirst(
   { cluster, leaves }: DesiredState,
   observed: ObservedState,
@@ -20,11 +24,13 @@ export function stopFirst(
     return node !== undefined && isHealthy(reached(observed, node.name)) ? [{ ...voter, node }] : []
   })
   const { node } = serving.find((voter) => voter.id === id) ?? {}
+  // `found` is set for a member that another tool still runs.
   if (node === undefined || reached(observed, node.name)?.found !== undefined) return []
-  // Members that advertise only loopback all have the same URL.
-  const own = outsideClientUrls(cluster, node)
+  // One client URL for each other serving voter, at which the script checks the quorum. Members that advertise only
+  // loopback all have the same URL, and so do not count.
+  const outsideUrls = outsideClientUrls(cluster, node)
   const others = serving.flatMap(
-    (voter) => outsideClientUrls(cluster, voter.node).find((url) => !own.includes(url)) ?? [],
+    (voter) => outsideClientUrls(cluster, voter.node).find((url) => !outsideUrls.includes(url)) ?? [],
   )
   const needed = quorumOf(voters.length)
   if (others.length < needed) return []

@@ -9,7 +9,7 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { voters } from '#observe/members.ts'
 import { addedMember, isHalfJoined } from '#preflight/members/partial-join.ts'
-import { nodeOf, withSuspended } from '#preflight/typed-operation.ts'
+import { operationNode, withSuspended } from '#preflight/typed-operation.ts'
 import { checkUnfinished, hostsClaiming } from '#preflight/unfinished.ts'
 import type { JoinRules } from '#session/operation/recorded.ts'
 import { joiningDuring, knownOperation } from '#session/operation/registry.ts'
@@ -24,54 +24,65 @@ import { checkWritableData } from './read-only-data.ts'
 import { afterRemoval, removalStepName } from './remove-steps.ts'
 import { leaverRecorded } from './removed-member.ts'
 
-/** How a node joins, possibly while other operations are suspended. */
+/**
+ * How a node joins the cluster. If another operation, such as an upgrade, is unfinished, the join suspends it, and it
+ * resumes later. The new member must then be set up like the others at that point, for example with the old release.
+ */
 export interface JoinPlan {
-  /** Returns the session with the members and the new node. */
+  /** Narrows the session to the present members and the new node. */
   among(session: Session): Session
-  /** Returns the cluster for which the new member is set up. */
+  /** Turns the inventory's cluster into the one that the members have during the suspended operation. */
   setUpFor(cluster: Cluster): Cluster
+  /** The options for the checks and stages of the run. */
   change: ClusterChange
+  /** Adapts the usual stages of an addition to the suspended operation. */
   stages(usual: readonly EtcdStage[]): readonly EtcdStage[]
   note?: string | undefined
 }
 
-export async function joinOf(
+/** Plans how a node joins, with the settings that a suspended operation, such as an upgrade, requires of it. */
+export async function planJoin(
   session: Session,
   name: NodeName,
   { unfinished, suspended, observed }: BeforeRun,
 ): Promise<JoinPlan> {
-  const others = { hosts: new Map([...observed.hosts].filter(([host]) => host !== name)) }
-  const joining = await joiningDuring(session, suspended, others)
-  // One host must not get a new member with http or an old release by claiming an operation.
-  if (joining !== undefined && unfinished?.claimed === true) {
-    const isCommon = hostsClaiming(unfinished, observed).length >= quorumOf(voters(session.cluster, observed).length)
-    if (!isCommon) refuse(session, checkUnfinished(unfinished, undefined, observed))
+  const otherHosts = { hosts: new Map([...observed.hosts].filter(([host]) => host !== name)) }
+  const joinRules = await joiningDuring(session, suspended, otherHosts)
+  // A `claimed` record is one that the hosts have, but not the controller. Trust it only if a majority has it.
+  // Otherwise a single host could invent an operation that sets the new member up with http or an old release.
+  if (joinRules !== undefined && unfinished?.claimed === true) {
+    const isOnMajority =
+      hostsClaiming(unfinished, observed).length >= quorumOf(voters(session.cluster, observed).length)
+    if (!isOnMajority) refuse(session, checkUnfinished(unfinished, undefined, observed))
   }
-  const { clusterDuring, clusterAt } = joining?.change ?? {}
-  // etcd accepts one learner at a time. The suspended operation adds its own again.
+  const { clusterDuring, clusterAt } = joinRules?.change ?? {}
+  // etcd accepts one learner at a time. If a suspended operation has added one, remove it; that operation adds it again
+  // when it resumes.
   const [learner] = withSuspended(suspended).flatMap((record) => {
     const entry = addedMember(session.cluster, record, observed)
-    return entry !== undefined && isHalfJoined(entry) ? [{ name: nodeOf(record) ?? '', id: entry.id }] : []
+    return entry !== undefined && isHalfJoined(entry) ? [{ name: operationNode(record) ?? '', id: entry.id }] : []
   })
   return {
-    among: (now) => {
-      const members = amongMembers(now, name, observed)
-      const connections = new Map([...members.connections].filter(([host]) => host !== learner?.name))
-      return { ...members, connections, cluster: withoutNode(members.cluster, learner?.name ?? '') }
+    among: (fullSession) => {
+      const narrowed = amongMembers(fullSession, name, observed)
+      const connections = new Map([...narrowed.connections].filter(([host]) => host !== learner?.name))
+      return { ...narrowed, connections, cluster: withoutNode(narrowed.cluster, learner?.name ?? '') }
     },
     setUpFor: (cluster) => {
       const during = clusterDuring?.(cluster) ?? cluster
       return clusterAt?.(during, undefined) ?? during
     },
     change: withExtraCheck(
-      { ...joining?.change, joins: name, ...(learner && { leaves: learner }) },
-      ({ cluster }, now) => checkWritableData(cluster, name, now),
+      { ...joinRules?.change, joins: name, ...(learner && { leaves: { ...learner, rejoins: true } }) },
+      ({ cluster }, current) => checkWritableData(cluster, name, current),
     ),
     stages: (usual) => {
-      const stages = usual.map(withoutDowngrade).map((stage) => (joining ? forNewMemberOnly(stage, joining) : stage))
+      const stages = usual
+        .map(withoutDowngrade)
+        .map((stage) => (joinRules ? forNewMemberOnly(stage, joinRules) : stage))
       return learner === undefined ? stages : afterRemoval(learner.id, stages, `the learner ${learner.name}`)
     },
-    note: joining?.note?.(name),
+    note: joinRules?.note?.(name),
   }
 }
 
@@ -79,15 +90,23 @@ export function withExtraCheck(change: ClusterChange, check: NonNullable<Cluster
   return { ...change, check: (run, observed) => [...(change.check?.(run, observed) ?? []), ...check(run, observed)] }
 }
 
-/** etcd admits no member while a downgrade is enabled. A suspended downgrade enables it again when it resumes. */
+/**
+ * Ends an enabled downgrade before the member is added, as etcd admits no member during one. A suspended downgrade
+ * enables it again when it resumes.
+ */
 function withoutDowngrade(stage: EtcdStage): EtcdStage {
   return { ...stage, steps: stage.steps.flatMap((step) => (step === addMember ? [endDowngrade, step] : step)) }
 }
 
-/** Besides `addMember`, these steps may run on other hosts: they change etcd's own state, or mark a formed cluster. */
+/**
+ * The steps that `forNewMemberOnly` does not limit, besides `addMember`. They change etcd's own state or write the
+ * bootstrap marker, but touch no member's settings.
+ */
 const forWholeCluster = new Set([removalStepName, endDowngrade.name, promote.name, rememberFormed.name])
 
-/** Only the suspended operation may change the files of the other members. */
+/**
+ * Limits a stage to the new member's host, as only the suspended operation may change the files of the other members.
+ */
 function forNewMemberOnly(stage: EtcdStage, { add = (step) => [step] }: JoinRules): EtcdStage {
   const limited = (step: EtcdStep): EtcdStep => ({
     ...step,
@@ -102,12 +121,15 @@ function forNewMemberOnly(stage: EtcdStage, { add = (step) => [step] }: JoinRule
   return { ...stage, steps }
 }
 
-/** Returns how other commands must see the members while the operations below this one are suspended. */
+/** Returns the run options of the operation that this one has suspended, such as an upgrade that mixes releases. */
 export async function suspendedChange({ suspended }: OperationRecord): Promise<ClusterChange> {
   return (suspended && (await knownOperation(suspended))?.running) ?? {}
 }
 
-/** The argument with which `--abort` brings back an operation that the repair would have ended or shortened. */
+/**
+ * Removing or replacing a member can end or shorten another unfinished operation, whose record (`unfinished`) then
+ * differs from what stays `suspended`. Returns the original for the new record, so that `--abort` can bring it back.
+ */
 export function replacedArgument({ unfinished, suspended }: BeforeRun): { replaced?: OperationRecord } {
   return unfinished === undefined || isDeepStrictEqual(unfinished, suspended) ? {} : { replaced: unfinished }
 }
@@ -124,17 +146,18 @@ export function leavingNodes({ nodes }: Cluster, record: OperationRecord | undef
     .filter((node) => !sharesNameOrHost(nodes, node))
 }
 
-/** Whether a node has its name or its host. */
+/** Whether one of `nodes` has the name or the SSH target of `node`. */
 export function sharesNameOrHost(nodes: readonly Node[], node: Node): boolean {
   return nodes.some(({ name, ssh }) => name === node.name || isSameSshTarget(ssh, node.ssh))
 }
 
-/** Behind forwarded ports or jump hosts, all hosts may have the same SSH address. */
+/** Compares host, port and jump hosts. Behind forwarded ports or jump hosts, all nodes may have the same SSH host. */
 export function isSameSshTarget(one: Node['ssh'], other: Node['ssh']): boolean {
   const route = (ssh: Node['ssh']) => [...ssh.jump, ssh].map(({ host, port }) => ({ host, port }))
   return isDeepStrictEqual(route(one), route(other))
 }
 
+/** Adds nodes to the session's cluster. They replace any nodes of the same names. */
 export function withNodes(session: Session, more: readonly Node[]): Session {
   const nodes = [...session.cluster.nodes.filter(({ name }) => !more.some((node) => node.name === name)), ...more]
   return { ...session, cluster: { ...session.cluster, nodes } }

@@ -31,7 +31,7 @@ export function rulesOf(cluster: string, alerts: readonly Alert[]): Rule[] {
   )
 }
 
-/** Prometheus runs annotations as templates, and the path of an inventory may have braces. */
+/** Escapes double braces. Prometheus runs annotations as templates, and the path of an inventory may contain braces. */
 function literal(text: string): string {
   return text.replaceAll(/\{{2,}/g, '{{ "$&" }}')
 }

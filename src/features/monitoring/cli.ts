@@ -6,9 +6,9 @@ import { declareCommand } from '#session/declare-command.ts'
 
 export function addMonitoring(root: Command, end: (code: ExitCode) => void): void {
   const monitoring = declareCommand(root, 'monitoring', {
-    kind: 'renews',
+    kind: 'reads',
     needs: 'the inventory',
-    listed: { group: 'Operate', place: 130, summary: 'write alerts for Prometheus and a dashboard for Grafana' },
+    listed: { group: 'Operate', position: 130, summary: 'write alerts for Prometheus and a dashboard for Grafana' },
   })
   withInventoryOptions(monitoring, [
     'monitoring --out monitoring',

@@ -6,11 +6,12 @@ import type { Cluster } from '#inventory/model.ts'
 import { limitsMs } from '#observe/disk/latency.ts'
 import { queriesOf } from './queries.ts'
 
-/** Returns Grafana's JSON model. The data source is a variable, so importing or provisioning it needs no edit. */
+/** Builds the cluster's Grafana dashboard as JSON. Its data source is a variable, so importing it needs no edit. */
 export function dashboardOf(cluster: Cluster) {
   const datasource = { type: 'prometheus', uid: '${datasource}' }
   return {
-    // A new import replaces the old one. Grafana allows 40 characters.
+    // The ID is stable, so that a new import replaces the old dashboard. It is a hash, as Grafana allows only 40
+    // characters.
     uid: `etcd-deploy-${createHash('sha256').update(cluster.name).digest('hex').slice(0, 12)}`,
     title: `etcd ${cluster.name}`,
     tags: ['etcd'],
@@ -24,10 +25,11 @@ export function dashboardOf(cluster: Cluster) {
       type: 'timeseries',
       title,
       datasource,
+      // Three panels in a row, as Grafana's grid has 24 columns.
       gridPos: { x: (index % 3) * 8, y: Math.floor(index / 3) * 8, w: 8, h: 8 },
       fieldConfig: { defaults: { unit, min: 0, ...(limit !== undefined && limitLine(limit)) }, overrides: [] },
-      targets: Object.entries(series).map(([legendFormat, expr], place) => ({
-        refId: String.fromCodePoint(65 + place),
+      targets: Object.entries(series).map(([legendFormat, expr], index) => ({
+        refId: String.fromCodePoint(65 + index), // A, B, C…
         datasource,
         expr,
         legendFormat,
@@ -41,25 +43,37 @@ interface Panel {
   unit: 'none' | 's' | 'bytes' | 'binBps' | 'ops' | 'percentunit'
   /** Queries by their legends. */
   series: Record<string, string>
+  /** The value at which a red line is drawn. */
   limit?: number
 }
 
 /** Leaves out the panels that would stay empty for this cluster. */
 function panelsOf(cluster: Cluster): Panel[] {
   const { nodes, tls, backup } = cluster
-  const { of, fsync, commit, roundTrip, size, inUse, quota, requests, failedRequests, certificateLeft, lastBackup } =
-    queriesOf(cluster)
-  const rate = (counter: string): string => `sum by (member) (rate(${of(counter)}[5m]))`
+  const {
+    of: metric,
+    fsync,
+    commit,
+    roundTrip,
+    size,
+    inUse,
+    quota,
+    requests,
+    failedRequests,
+    certificateLeft,
+    lastBackup,
+  } = queriesOf(cluster)
+  const rate = (counter: string): string => `sum by (member) (rate(${metric(counter)}[5m]))`
   const hasQuota = nodes.some(({ settings }) => quotaOf(settings['quota-backend-bytes']) !== Infinity)
   const panels: (Panel | false)[] = [
     {
       title: 'Members',
       unit: 'none',
-      series: { answer: `sum(${of('up')})`, 'know a leader': `sum(${of('etcd_server_has_leader')})` },
+      series: { answer: `sum(${metric('up')})`, 'know a leader': `sum(${metric('etcd_server_has_leader')})` },
       limit: quorumOf(nodes.length),
     },
-    byMember('Leader', 'none', of('etcd_server_is_leader')),
-    { title: 'Alarms', unit: 'none', series: { '{{alarm}}': of('etcd_deploy_alarm') } },
+    byMember('Leader', 'none', metric('etcd_server_is_leader')),
+    { title: 'Alarms', unit: 'none', series: { '{{alarm}}': metric('etcd_deploy_alarm') } },
     { ...byMember('Log: fsync, 99th percentile', 's', fsync), limit: limitsMs.fsync / 1000 },
     { ...byMember('Database: commit, 99th percentile', 's', commit), limit: limitsMs.commit / 1000 },
     nodes.length > 1 && {
@@ -69,10 +83,11 @@ function panelsOf(cluster: Cluster): Panel[] {
     },
     { title: 'Database', unit: 'bytes', series: { '{{member}} file': size, '{{member}} in use': inUse } },
     hasQuota && { ...byMember('Share of the quota', 'percentunit', `${size} / ${quota}`), limit: 1 },
-    byMember('Keys', 'none', of('etcd_debugging_mvcc_keys_total')),
+    byMember('Keys', 'none', metric('etcd_debugging_mvcc_keys_total')),
     {
       title: 'Requests',
       unit: 'ops',
+      // Without any failed request, the first sum has no value. `or 0 * …` then draws a zero.
       series: { all: `sum(${requests})`, failed: `sum(${failedRequests}) or 0 * sum(${requests})` },
     },
     {
@@ -83,10 +98,10 @@ function panelsOf(cluster: Cluster): Panel[] {
         '{{member}} failed': rate('etcd_server_proposals_failed_total'),
       },
     },
-    byMember('Watchers', 'none', of('etcd_debugging_mvcc_watcher_total')),
+    byMember('Watchers', 'none', metric('etcd_debugging_mvcc_watcher_total')),
     byMember('Sent to clients', 'binBps', rate('etcd_network_client_grpc_sent_bytes_total')),
     byMember('CPUs in use', 'none', rate('process_cpu_seconds_total')),
-    byMember('Memory', 'bytes', of('process_resident_memory_bytes')),
+    byMember('Memory', 'bytes', metric('process_resident_memory_bytes')),
     tls.mode !== 'off' && {
       title: 'Certificates: time left',
       unit: 's',

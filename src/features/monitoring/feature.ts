@@ -3,4 +3,5 @@ import { addMonitoring } from './cli.ts'
 
 export const monitoring: Feature = {
   commands: [addMonitoring],
+  status: async () => [(await import('./prometheus-key.ts')).prometheusKeySection],
 }

@@ -5,7 +5,10 @@ import { ageText } from '#ui/units.ts'
 import type { Alert } from './alert.ts'
 import { queriesOf } from './queries.ts'
 
-/** The metrics of `status` are as old as the last run of its cron job, so the alerts wait longer than `status` does. */
+/**
+ * The alerts for a backup journal that lags. They wait longer than `status` does, as its metrics are as old as the last
+ * run of its cron job.
+ */
 export function journalAlerts(cluster: Cluster): Alert[] {
   const { journalS, copyWith } = cluster.backup ?? {}
   if (journalS === undefined) return []

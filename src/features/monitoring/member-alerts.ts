@@ -1,6 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { nearlyFull, quotaOf } from '#etcd/quota.ts'
-import { timingOf } from '#etcd/settings/setting-rules.ts'
+import { timingOf } from '#etcd/releases/setting-rules.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { limitsMs } from '#observe/disk/latency.ts'
 import { bytesText } from '#ui/units.ts'
@@ -8,8 +8,11 @@ import { duration, member, share, type Alert } from './alert.ts'
 import { queriesOf } from './queries.ts'
 
 /**
- * Alerts from etcd's own metrics. Except for etcdPeerLinkDown, their names and ideas are those of the mixin
- * of the etcd authors (etcd-io/etcd, contrib/mixin, Apache-2.0), so that runbooks for it apply.
+ * The Prometheus alerts on etcd's own metrics. Except for etcdPeerLinkDown, they follow the monitoring mixin of the
+ * etcd authors (etcd-io/etcd, contrib/mixin, Apache-2.0) and keep its names, so that its runbooks apply.
+ *
+ * `warning` and `critical` are pairs of a PromQL condition and how long it must hold. `of(metric)` selects a metric of
+ * this cluster. `member`, `share` and `duration` are Prometheus templates for the member's name and the value.
  */
 export function memberAlerts(cluster: Cluster): Alert[] {
   return [
@@ -36,7 +39,8 @@ function quorumAlerts(cluster: Cluster): Alert[] {
       name: 'etcdMembersDown',
       summary: '{{ $value }} of the members cannot be reached by Prometheus or by their peers',
       next: findTheCause(),
-      // The failures of a restart count for two more minutes, so those of a rolling restart look like one long outage.
+      // Each restart causes failures, which stay in the rate for two minutes. A rolling restart thus looks like one
+      // long outage, so wait 20 minutes.
       warning: [overall('count', unreached), '20m'],
       // With the intervals of scrapes and evaluations, this fires within five minutes.
       critical: [overall('count', `${of('up')} == 0`), '3m'],
@@ -62,20 +66,26 @@ function quorumAlerts(cluster: Cluster): Alert[] {
   ]
 }
 
+/** Aggregates over all members of the cluster. */
 function overall(operator: string, query: string): string {
   return `${operator} by (etcd_cluster, job) (${query})`
 }
 
 /**
- * `etcd_network_active_peers` proves nothing alone: it stays 0 after a short break, and 1 while an old connection
- * outlives a new firewall rule. But a member's two probers record a round trip every 5 s while they fail, and otherwise
- * every 30 s (rafthttp/probing_status.go).
+ * Detects that one running member cannot connect to another. Each member probes each peer on two connections, every 30
+ * s normally and every 5 s while that fails (rafthttp/probing_status.go). So a high rate of probes reveals a broken
+ * link.
+ *
+ * `etcd_network_active_peers` only decides the severity. Alone it is unreliable: it stays 0 after a short break, and 1
+ * while an old connection outlives a new firewall rule.
  */
 function linkAlert(cluster: Cluster): Alert {
   const { of } = queriesOf(cluster)
+  // The threshold lies between the 0.07 probes a second of a working link and the 0.4 of a broken one.
   const failing = `rate(${of('etcd_network_peer_round_trip_time_seconds_count')}[2m]) > 0.15`
   const active = copyLabel(`min_over_time(${of('etcd_network_active_peers')}[2m]) > 0`, 'Remote', 'To')
   const running = copyLabel(copyLabel(of('etcd_server_id'), 'server_id', 'To'), 'member', 'peer')
+  // Keeps only the links to peers that Prometheus can scrape, and adds the peer's name as a label.
   const ofRunningPeer = (links: string): string => `(${links}) * on (job, To) group_left (peer) ${running}`
   return {
     name: 'etcdPeerLinkDown',

@@ -5,22 +5,26 @@ import { duration, member, type Alert } from './alert.ts'
 import { journalAlerts } from './journal-alerts.ts'
 import { queriesOf, type BackupKind } from './queries.ts'
 
-/** Alerts from the metrics of `status --metrics` and of the backup timers. */
+/**
+ * The Prometheus alerts for the metrics that `status --metrics` (run by cron) and the backup timers export. Each
+ * severity is a pair: the PromQL condition, and how long it must hold. `of(metric)` selects a metric of this cluster.
+ */
 export function statusAlerts(cluster: Cluster): Alert[] {
   const { of } = queriesOf(cluster)
-  const verdict = of('etcd_deploy_status_exit_code')
-  // A time in the future, from a controller with a wrong clock, would stay fresh after the end of its cron job.
+  const statusExitCode = of('etcd_deploy_status_exit_code')
+  // The metrics are fresh for 15 minutes. A time in the future counts as stale too, or a wrong clock on the controller
+  // would hide that its cron job has stopped.
   const isFresh = `abs(time() - ${of('etcd_deploy_status_timestamp_seconds')}) < 900`
-  const isMissing = `absent((${isFresh}) and on (etcd_cluster) ${verdict} and on (etcd_cluster) ${of('etcd_deploy_alarm')})`
+  const isMissing = `absent((${isFresh}) and on (etcd_cluster) ${statusExitCode} and on (etcd_cluster) ${of('etcd_deploy_alarm')})`
   return [
     {
       name: 'etcdClusterUnhealthy',
       summary: 'the exit code of status is {{ $value }} (1: broken, 4: needs attention)',
       next: `See the cause, and the repair: ${suggest`status`}`,
       // The warning includes 1, so that a result that alternates between 1 and 4 fires too.
-      warning: [`${verdict} > 0`, '5m'],
-      // Longer than the interval of the manual's cron job, so that two runs must agree.
-      critical: [`${verdict} == 1`, '3m'],
+      warning: [`${statusExitCode} > 0`, '5m'],
+      // 3 minutes is longer than the cron interval that the manual suggests, so two runs of `status` must agree.
+      critical: [`${statusExitCode} == 1`, '3m'],
     },
     {
       name: 'etcdAlarmNoSpace',
@@ -36,7 +40,8 @@ export function statusAlerts(cluster: Cluster): Alert[] {
     },
     expiryAlert(cluster),
     {
-      // A machine that does not answer tells no expiry date, and gets no new certificate.
+      // etcd-deploy copies client certificates to their machines. One that does not answer gets no new certificate, and
+      // reports no expiry date for `etcdCertificateExpiring`.
       name: 'etcdCertificateNotDelivered',
       summary: `the {{ $labels.use }} certificate on ${member} is outdated or cannot be read`,
       next: `See the cause with ${suggest`status`}, then deliver it: ${suggest`up`}`,
@@ -56,22 +61,27 @@ export function statusAlerts(cluster: Cluster): Alert[] {
 
 function expiryAlert(cluster: Cluster): Alert {
   const { of, certificateLeft } = queriesOf(cluster)
-  const leafS = cluster.tls.leafDays * dayS
-  // A nightly renewal at 30 days causes no alert, and neither does a new short-lived certificate.
-  const warnS = Math.min(21 * dayS, leafS / 4)
+  const leafLifetimeS = cluster.tls.leafDays * dayS
+  // Warn when 21 days or a quarter of the lifetime are left, whichever is less. Then neither a certificate that is
+  // renewed 30 days before its end nor a new short-lived one causes an alert.
+  const warnS = Math.min(21 * dayS, leafLifetimeS / 4)
   const lifetime = of('etcd_deploy_certificate_lifetime_seconds')
-  // The real lifetime counts if `status` reports one, as a signer ignores the inventory.
-  const isBelow = (share: number): string[] => [
-    `(${certificateLeft} < on (etcd_cluster, use) group_left () min by (etcd_cluster, use) (clamp_max(${lifetime} / 4, ${21 * dayS})) / ${share})`,
-    `(${certificateLeft} < ${warnS / share} unless on (etcd_cluster, use) ${lifetime})`,
+  // Two conditions for "less than the warning time / `divisor` is left". The first derives the warning time from the
+  // lifetime that `status` reports, as an external CA ignores the inventory. The second applies if none is reported.
+  const isBelow = (divisor: number): string[] => [
+    `(${certificateLeft} < on (etcd_cluster, use) group_left () min by (etcd_cluster, use) (clamp_max(${lifetime} / 4, ${21 * dayS})) / ${divisor})`,
+    `(${certificateLeft} < ${warnS / divisor} unless on (etcd_cluster, use) ${lifetime})`,
   ]
   const inLastYear = (...matchers: string[]): string =>
     `${of('etcd_deploy_certificate_expiry_timestamp_seconds', ...matchers)} - time() < ${yearS}`
-  // As in `status`, a CA and a long certificate get a year. The inventory does not tell the lifetime of each client.
+  // As in `status`, warn a year ahead for a CA and for a long-lived certificate. If no lifetime is reported, the
+  // inventory gives it, but only for the certificates of members and of the admin.
   const isLongAndDue = [
     `(${inLastYear('use="CA"')})`,
-    `(${inLastYear()} and on (etcd_cluster, use) ${lifetime} >= ${longS})`,
-    ...(leafS < longS ? [] : [`(${inLastYear('use=~"server|peer|admin"')} unless on (etcd_cluster, use) ${lifetime})`]),
+    `(${inLastYear()} and on (etcd_cluster, use) ${lifetime} >= ${longLivedS})`,
+    ...(leafLifetimeS < longLivedS
+      ? []
+      : [`(${inLastYear('use=~"server|peer|admin"')} unless on (etcd_cluster, use) ${lifetime})`]),
   ]
   return {
     name: 'etcdCertificateExpiring',
@@ -84,7 +94,8 @@ function expiryAlert(cluster: Cluster): Alert {
 
 const dayS = 86_400
 const yearS = 365 * dayS
-const longS = 4 * yearS
+/** A certificate with at least this lifetime counts as long-lived. */
+const longLivedS = 4 * yearS
 
 /**
  * These metrics exist only after a run of `maintain`. The age of that run is measured from the time at which `status`
@@ -115,12 +126,12 @@ function maintainAlerts(cluster: Cluster): Alert[] {
   ]
 }
 
-/** As in `status`, twice the interval is too old. */
+/** The alerts for backups. As in `status`, a backup is late after twice its interval. */
 function backupAlerts(cluster: Cluster): Alert[] {
   if (cluster.backup === undefined) return []
   const { everyS, testS, copyWith } = cluster.backup
   const { lastBackup, wasReported } = queriesOf(cluster)
-  // A new cluster reports 0 until the first turn of its timers, so 0 counts only once it has been watched that long.
+  // A new cluster reports 0 until its timers have first run. So 0 counts as late only after twice the interval.
   const isLate = (kind: BackupKind, intervalS: number): string =>
     `time() - ${lastBackup(kind)} > ${2 * intervalS} and on (etcd_cluster) (${lastBackup(kind)} > 0 or ${wasReported(kind, 2 * intervalS)})`
   const next = `Try it, and see the cause: ${suggest`backup now`}`
@@ -138,7 +149,7 @@ function backupAlerts(cluster: Cluster): Alert[] {
       critical: [isLate('saved', everyS), '30m'],
     },
     {
-      // A comparison with a series that does not exist never fires.
+      // The other alerts never fire if their series does not exist, so this one watches for that.
       name: 'etcdBackupMetricsMissing',
       summary: 'no backup is reported, so there may be none',
       next: `Look at ${suggest`backup list`}, then check backup.metricsDirectory and the cron job for ${suggest`status --metrics`}`,

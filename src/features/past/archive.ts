@@ -10,21 +10,24 @@ import { copiedBackups, type Copies } from './backups/copies.ts'
 import { fetchBackup } from './backups/fetch-backup.ts'
 import { readSnapshot } from './read-snapshot.ts'
 
-/** Backups and their journal: on the hosts, or in a directory of copies. */
+/**
+ * A collection of backups and of their journal, which is the saved log of the writes between backups. It lies on the
+ * hosts, or in a local directory into which they were copied.
+ */
 export interface Archive {
   /** The newest first. */
   backups: readonly BackupJson[]
   /** Set for a directory. */
   copies?: {
-    /** Warns of a damaged file. */
+    /** Verifies the file of a backup. If it is damaged, warns and returns false. */
     isIntact(backup: BackupJson): Promise<boolean>
-    /** Backups that cannot be assigned to a cluster ID, beside others that can. */
+    /** Backups without an .info file, whose cluster is unknown. They are left out of `backups` if others have one. */
     undescribed: readonly { file: string; time: string }[]
   }
   journal(clusterId: string): Promise<Journal>
   /** Makes the hosts save the latest changes, which `journal` has from then on. */
   saveJournal?(): Promise<void>
-  /** Gives `work` a verified local file. One that was fetched for it is deleted afterwards. */
+  /** Calls `work` with the backup as a verified local file. A download for that purpose is deleted afterwards. */
   withFile<T>(backup: BackupJson, work: (snapshot: SnapshotToRestore) => Promise<T>): Promise<T>
 }
 
@@ -51,20 +54,19 @@ export function archiveOnHosts(session: Session, backups: readonly BackupJson[])
 
 export function archiveIn(session: Session, copies: Copies): Archive {
   const all = copiedBackups(session.cluster, copies)
-  const [described, others] = [
-    all.filter(({ clusterId }) => clusterId !== '0'),
-    all.filter(({ clusterId }) => clusterId === '0'),
-  ]
+  // A copy without an .info file has the cluster ID '0'. Such copies are used only if there are no others.
+  const described = all.filter(({ clusterId }) => clusterId !== '0')
+  const undescribed = all.filter(({ clusterId }) => clusterId === '0')
   const read = (backup: BackupJson) => readSnapshot(session, all.find((each) => each === backup)?.file ?? backup.name)
   const warn = (message: string): void => session.emit({ type: 'warning', message })
   if (described.length === 0 && copies.files.some((file) => file.endsWith('.journal.gz')))
     warn(`${copies.directory} has a journal, but no backup with a readable .info file, so the journal cannot be used`)
   const journals = new Map<string, Journal>()
   return {
-    backups: described.length > 0 ? described : others,
+    backups: described.length > 0 ? described : undescribed,
     copies: {
-      undescribed: described.length > 0 ? others : [],
-      // The loss of a host may have cut off its last copy.
+      undescribed: described.length > 0 ? undescribed : [],
+      // Verify each copy, because the loss of a host may have truncated its last one.
       isIntact: (backup) =>
         read(backup).then(
           () => true,

@@ -9,43 +9,57 @@ import { newestGood, markOfBackup } from './backups/choose-backup.ts'
 import type { Copies } from './backups/copies.ts'
 import { timeOf } from './backups/parse-backups.ts'
 import { refuseMissingFile, readListing, refuseUnknown } from './backups/read-backups.ts'
-import { readEras, eraAt, warnOfOtherEra } from './eras.ts'
-import { newestOf } from './newest-backup.ts'
+import { readGenerations, generationAt, warnOfOtherGeneration } from './generations.ts'
+import { newestGoodBackup } from './newest-backup.ts'
 import { choosePoint, type PointChoice, type Point } from './point.ts'
 
 export interface DataChoice extends PointChoice {
+  /** A local directory with copies of backups, which is searched instead of the hosts. */
   copies?: Copies | undefined
   /** Set by `snapshot restore`, which may be a rerun. `hasData`: a host still has a member of the present cluster. */
   restoring?: { hasData: boolean }
 }
 
-/** Chooses among the clusters that have backups on the hosts or in a directory, and then the data of that cluster. */
+/**
+ * Chooses the point to restore: a backup, and how much of its journal (the saved log of later writes) to replay. The
+ * user gives a backup's `name`, a `moment`, or neither for the latest data. Every restore gives the cluster a new ID,
+ * so there may be backups of several IDs, and one of these is chosen first; by default that of the present cluster.
+ */
 export async function chooseData(session: Session, choice: DataChoice): Promise<Point> {
-  const archive = await open(session, choice)
+  const archive = await openArchive(session, choice)
   if (choice.name !== undefined) return choosePoint(session, archive, choice)
   const { backups } = archive
   const { moment, presentId } = choice
-  const clusterId =
+  const chosenId =
     choice.clusterId?.toLowerCase() ??
     (await (moment ? clusterAt(session, archive, moment, presentId) : clusterOfRerun(session, archive, choice)))
-  const wantedId = clusterId ?? presentId
-  const clusterIds = new Set(backups.map((backup) => backup.clusterId))
+  const wantedId = chosenId ?? presentId
+  const idsWithBackups = new Set(backups.map((backup) => backup.clusterId))
   await warnOfLoneJournals(session, archive, wantedId, choice.copies)
-  if ((clusterIds.size > 1 || clusterId !== undefined) && !clusterIds.has(wantedId ?? '')) {
+  // Refuse if the wanted cluster has no backup, unless there is just one cluster and the user has asked for no other.
+  if ((idsWithBackups.size > 1 || chosenId !== undefined) && !idsWithBackups.has(wantedId ?? '')) {
     const journals = new Map<string, string>()
-    for (const id of clusterIds) journals.set(id, await reachText(archive, newestGood(backups, id)))
+    for (const id of idsWithBackups) journals.set(id, await reachText(archive, newestGood(backups, id)))
     // This throws the error that lists the clusters.
-    newestOf(backups, clusterId, journals)
+    newestGoodBackup(backups, chosenId, journals)
   }
-  return choosePoint(session, archive, { ...choice, clusterId })
+  return choosePoint(session, archive, { ...choice, clusterId: chosenId })
 }
 
-export function requestOf({ name, moment, journal }: Pick<PointChoice, 'name' | 'moment' | 'journal'>): RestoreRequest {
+/**
+ * Classifies what the user has asked for. A restore records that in the first backup of the new cluster, so that
+ * `clusterOfRerun` can recognize a repeated command.
+ */
+export function pointRequest({
+  name,
+  moment,
+  journal,
+}: Pick<PointChoice, 'name' | 'moment' | 'journal'>): RestoreRequest {
   if (name !== undefined || moment !== undefined) return 'other'
   return journal ? 'latest' : 'no-journal'
 }
 
-async function open(session: Session, { copies, name, clusterId }: DataChoice): Promise<Archive> {
+async function openArchive(session: Session, { copies, name, clusterId }: DataChoice): Promise<Archive> {
   if (copies !== undefined) {
     for (const why of copies.leftOut)
       session.emit({ type: 'warning', message: `${why}, so newer copies may be left out` })
@@ -60,42 +74,56 @@ async function open(session: Session, { copies, name, clusterId }: DataChoice): 
   return archiveOnHosts(session, backups)
 }
 
-/** Returns the ID of the cluster that served at a moment, if it has a backup. */
+/**
+ * Returns the ID of the cluster that served at a moment, if it has a backup. A generation is the life of one such ID.
+ */
 async function clusterAt(
   session: Session,
   archive: Archive,
   moment: Moment,
   presentId: string | undefined,
 ): Promise<string | undefined> {
-  const eras = await readEras(session, archive, presentId === undefined ? undefined : { clusterId: presentId })
-  const era = eraAt(eras, moment, presentId)
-  // Copies without a description may be of any cluster.
-  if (era === undefined || era.backups.length === 0 || era.clusterId === '0') return undefined
-  warnOfOtherEra(session, era, eras.find(({ clusterId }) => clusterId === presentId) ?? eras.at(-1) ?? era)
-  return era.clusterId
+  const generations = await readGenerations(
+    session,
+    archive,
+    presentId === undefined ? undefined : { clusterId: presentId },
+  )
+  const generation = generationAt(generations, moment, presentId)
+  // The ID '0' stands for copies without an .info file, which may be of any cluster.
+  if (generation === undefined || generation.backups.length === 0 || generation.clusterId === '0') return undefined
+  warnOfOtherGeneration(
+    session,
+    generation,
+    generations.find(({ clusterId }) => clusterId === presentId) ?? generations.at(-1) ?? generation,
+  )
+  return generation.clusterId
 }
 
 /**
- * The backup at the end of a restore must not change what the same command restores. Returns the ID of the cluster from
- * which the newest one was restored, if the user repeats that restore before a later backup.
+ * A restore ends with a backup of the new cluster, and repeating the command must not restore that backup instead. If
+ * the user repeats the restore before any later backup, returns the ID of the cluster that it was restored from.
  */
 async function clusterOfRerun(session: Session, archive: Archive, choice: DataChoice): Promise<string | undefined> {
   const { backups } = archive
   const { presentId, restoring } = choice
-  const own = backups.filter(({ clusterId }) => clusterId === (presentId ?? backups[0]?.clusterId))
-  const first = own.find(({ restore }) => restore !== undefined)
+  const clusterBackups = backups.filter(({ clusterId }) => clusterId === (presentId ?? backups[0]?.clusterId))
+  const firstBackup = clusterBackups.find(({ restore }) => restore !== undefined)
+  // The backup that was restored, found by the time at the start of its name.
   const source = backups.find(
-    ({ clusterId, name }) => clusterId !== first?.clusterId && timeOf(name.slice(0, 20)) === first?.restore?.sourceTime,
+    ({ clusterId, name }) =>
+      clusterId !== firstBackup?.clusterId && timeOf(name.slice(0, 20)) === firstBackup?.restore?.sourceTime,
   )
-  if (restoring === undefined || first === undefined || source === undefined) return undefined
-  if (own.length > 1 || first.restore?.request !== requestOf(choice)) return undefined
-  // After a loss, the backup and the journal of the restored cluster are all that is left of its writes.
-  const hasWrites = async (): Promise<boolean> => (await reachOf(archive, first)).revision > first.revision
+  if (restoring === undefined || firstBackup === undefined || source === undefined) return undefined
+  if (clusterBackups.length > 1 || firstBackup.restore?.request !== pointRequest(choice)) return undefined
+  // It is no mere repetition if the restored cluster is lost: its hosts have no data, or it was removed after writes
+  // that only its own journal has. Its own backup is then the right one.
+  const hasWrites = async (): Promise<boolean> =>
+    (await readReach(archive, firstBackup)).revision > firstBackup.revision
   if (presentId === undefined ? await hasWrites() : !restoring.hasData) return undefined
   session.emit({
     type: 'warning',
-    message: `the cluster ${first.clusterId} was restored from the cluster ${source.clusterId}, so this command uses the same one`,
-    next: [`for the data of the restored cluster instead, add --cluster-id ${first.clusterId}`],
+    message: `the cluster ${firstBackup.clusterId} was restored from the cluster ${source.clusterId}, so this command uses the same one`,
+    next: [`for the data of the restored cluster instead, add --cluster-id ${firstBackup.clusterId}`],
   })
   return source.clusterId
 }
@@ -108,13 +136,13 @@ export async function warnOfLoneJournals(
   copies?: Copies,
 ): Promise<void> {
   const { backups } = archive
-  // Copies without a description may be of any cluster.
+  // The ID '0' stands for copies without an .info file, which may be of any cluster.
   if (backups[0]?.clusterId === '0' || backups.some(({ clusterId }) => clusterId === wantedId)) return
-  const clusterIds =
+  const idsWithJournals =
     copies?.files.flatMap((file) => segmentName.exec(basename(file))?.[1] ?? []) ??
     (await readSegments(session)).map(({ clusterId }) => clusterId)
   const newestMs = backups[0] === undefined ? 0 : markOfBackup(backups[0]).timeMs
-  for (const id of new Set(clusterIds)) {
+  for (const id of new Set(idsWithJournals)) {
     if (backups.some(({ clusterId }) => clusterId === id)) continue
     const end = (await archive.journal(id)).segments.toSorted((a, b) => a.last - b.last || a.toMs - b.toMs).at(-1)
     if (end === undefined || (id !== wantedId && end.toMs < newestMs)) continue
@@ -126,10 +154,11 @@ export async function warnOfLoneJournals(
   }
 }
 
-/** The copy of an open or a closed segment. */
+/** The file name of a copied part of the journal. The group is the cluster ID. */
 const segmentName = /(?:^|-)([0-9a-f]{1,16})-(?:open-[ab]|\d+-\d+-\d+-\d+-[0-9a-f]{16})-.+\.journal\.gz$/
 
-async function reachOf(
+/** The last revision to which the journal continues a backup without a gap, and its time. */
+async function readReach(
   archive: Archive,
   backup: BackupJson,
 ): Promise<{ revision: number; timeMs: number | undefined }> {
@@ -140,7 +169,7 @@ async function reachOf(
 
 async function reachText(archive: Archive, backup: BackupJson | undefined): Promise<string> {
   if (backup === undefined) return ''
-  const { revision, timeMs } = await reachOf(archive, backup)
+  const { revision, timeMs } = await readReach(archive, backup)
   if (timeMs === undefined) return '; no journal was found that continues it'
   return `; its journal reaches revision ${revision} (${timeText(timeMs)})`
 }

@@ -2,7 +2,7 @@ import { refusedError, usageError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
 import { timeText } from '#etcd/moment.ts'
-import { unreachable } from '#session/connect.ts'
+import { unreachableNames } from '#session/connect.ts'
 import type { Session } from '#session/session.ts'
 import { countText } from '#ui/units.ts'
 import type { Archive } from './archive.ts'
@@ -10,7 +10,7 @@ import type { BackupJson } from './backups/backup-model.ts'
 import { backupRemarks, newestGood } from './backups/choose-backup.ts'
 
 export interface BackupChoice {
-  /** Without a name, the newest backup that is not suspect is chosen. */
+  /** Without a name, the newest backup that is not suspected of damaged data is chosen. */
   name?: string | undefined
   clusterId?: string | undefined
   /** The cluster that exists now. Its backups are preferred, unless `clusterId` is set. */
@@ -24,16 +24,17 @@ export function chooseBackup(
   { backups, copies }: Pick<Archive, 'backups' | 'copies'>,
 ): BackupJson {
   const { connections, emit } = session
-  const absent = copies === undefined ? unreachable(connections) : []
+  const absent = copies === undefined ? unreachableNames(connections) : []
   if (absent.length > 0)
     emit({ type: 'warning', message: `${absent.join(', ')} may have a newer backup, but cannot be reached` })
-  const present = backups.find((each) => each.clusterId === presentId)?.clusterId
-  const backup = name === undefined ? newestOf(backups, clusterId ?? present) : named(backups, name)
+  const presentIdIfBackedUp = backups.find((each) => each.clusterId === presentId)?.clusterId
+  const backup = name === undefined ? newestGoodBackup(backups, clusterId ?? presentIdIfBackedUp) : named(backups, name)
   const which = name === undefined ? 'the newest backup' : 'the backup'
   emit({
     type: 'note',
-    message: `${which} is ${factsOf(backup)}, ${copies === undefined ? 'on' : 'in'} ${backup.host}: ${contentsOf(backup)}`,
+    message: `${which} is ${nameWithTime(backup)}, ${copies === undefined ? 'on' : 'in'} ${backup.host}: ${contentsOf(backup)}`,
   })
+  // The ID '0' stands for a copy without an .info file, whose cluster is unknown.
   if (presentId !== undefined && backup.clusterId !== presentId && backup.clusterId !== '0')
     emit({
       type: 'warning',
@@ -44,10 +45,10 @@ export function chooseBackup(
 }
 
 /**
- * Without `clusterId`, the user must choose if there are backups of several clusters: the newest may be of an empty
- * one.
+ * The newest good backup of a cluster. Without `clusterId`, throws if there are backups of several clusters, because
+ * the newest may be of an empty one. `journals` has a further text for each cluster ID in that error.
  */
-export function newestOf(
+export function newestGoodBackup(
   backups: readonly BackupJson[],
   clusterId: string | undefined,
   journals?: ReadonlyMap<string, string>,
@@ -61,8 +62,9 @@ export function newestOf(
         `if the cluster runs, save one: ${suggest`backup now`}`,
       ],
     })
-  const own = clusterId === undefined && clusters.size === 1 ? backups : clusters.get(clusterId?.toLowerCase() ?? '')
-  if (own === undefined)
+  const clusterBackups =
+    clusterId === undefined && clusters.size === 1 ? backups : clusters.get(clusterId?.toLowerCase() ?? '')
+  if (clusterBackups === undefined)
     throw usageError(
       clusterId === undefined
         ? `there are backups of ${clusters.size} clusters`
@@ -71,28 +73,28 @@ export function newestOf(
         const newest = newestGood(backups, id) ?? first
         return newest === undefined
           ? []
-          : `add --cluster-id ${id} for ${factsOf(newest)}: ${contentsOf(newest)}${journals?.get(id) ?? ''}`
+          : `add --cluster-id ${id} for ${nameWithTime(newest)}: ${contentsOf(newest)}${journals?.get(id) ?? ''}`
       }),
     )
-  const newest = newestGood(own)
+  const newest = newestGood(clusterBackups)
   if (newest !== undefined) return newest
   throw refusedError({
     message: 'all backups of this cluster are suspect, so you must choose one',
-    answered: own.map((each) => `${each.name}: ${contentsOf(each)}; ${each.suspect}`).join('\n'),
-    next: `write its name instead of --latest, for example ${own[0]?.name}`,
+    answered: clusterBackups.map((each) => `${each.name}: ${contentsOf(each)}; ${each.suspect}`).join('\n'),
+    next: `write its name instead of --latest, for example ${clusterBackups[0]?.name}`,
   })
 }
 
 function named(backups: readonly BackupJson[], name: string): BackupJson {
-  const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
-  if (found !== undefined) return found
+  const backup = backups.find((each) => each.name === name.replace(/\.db$/, ''))
+  if (backup !== undefined) return backup
   throw usageError(
     `there is no file ${name}, and no host has a backup with this name`,
     `to see all backups: ${suggest`backup list`}`,
   )
 }
 
-function factsOf({ name, time }: BackupJson): string {
+function nameWithTime({ name, time }: BackupJson): string {
   return `${name} (${timeText(Date.parse(time))})`
 }
 

@@ -14,18 +14,22 @@ import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
 import { spansText } from './backups/spans-text.ts'
-import { readEra } from './eras.ts'
-import { baseFor, markAt, reportTimeOf } from './moments.ts'
-import { chooseBackup, newestOf, type BackupChoice } from './newest-backup.ts'
+import { readGeneration } from './generations.ts'
+import { baseFor, findMarkAt, reportTimeOf } from './moments.ts'
+import { chooseBackup, newestGoodBackup, type BackupChoice } from './newest-backup.ts'
 import { isLarge } from './read-snapshot.ts'
 
-/** The data of a cluster at one revision: a backup, and the journal that leads from it to a later revision. */
+/**
+ * A point in time that can be restored: a backup, and optionally a replay of the journal (the saved log of writes) from
+ * it to a later revision.
+ */
 export interface Point {
   archive: Archive
   backup: BackupJson
   replay?: Replayed
 }
 
+/** The part of a journal to replay onto a backup: up to and including `revision`. */
 export interface Replayed {
   journal: Journal
   revision: number
@@ -34,17 +38,21 @@ export interface Replayed {
 }
 
 export interface PointChoice extends BackupChoice {
-  /** Without it: the named backup alone, or the newest backup with all of its journal. */
+  /** The wanted time or revision. Without it: the named backup alone, or the newest backup with all of its journal. */
   moment: Moment | undefined
   /** False after `--no-journal`. */
   journal: boolean
 }
 
-/** Chooses the data, and prints what the user must know of it. */
+/**
+ * Chooses the point to restore, and prints what the user must know of it. `archive` has the backups, the newest first.
+ * They are on the hosts, or in a local directory if `archive.copies` is set.
+ */
 export async function choosePoint(session: Session, archive: Archive, choice: PointChoice): Promise<Point> {
   const { moment } = choice
   const point = await (moment ? atMoment(session, archive, choice, moment) : latest(session, archive, choice))
   const { backup, replay } = point
+  // If the chosen copy is damaged, choose again without it.
   if ((await archive.copies?.isIntact(backup)) === false) {
     const backups = archive.backups.filter((each) => each !== backup)
     if (backups.length > 0) return choosePoint(session, { ...archive, backups }, choice)
@@ -55,55 +63,69 @@ export async function choosePoint(session: Session, archive: Archive, choice: Po
   }
   if (replay !== undefined) reportReplay(session, backup, replay, moment === undefined)
   const endMs = replay?.timeMs ?? Date.parse(backup.time)
-  const newer = archive.copies?.undescribed.find(({ time }) => moment === undefined && Date.parse(time) > endMs)
-  if (newer !== undefined)
+  // A copied backup without its .info file has no known cluster, so it was not considered.
+  const newerUndescribed = archive.copies?.undescribed.find(
+    ({ time }) => moment === undefined && Date.parse(time) > endMs,
+  )
+  if (newerUndescribed !== undefined)
     session.emit({
       type: 'warning',
-      message: `${newer.file} is newer, but has no description, so its cluster is unknown`,
+      message: `${newerUndescribed.file} is newer, but has no description, so its cluster is unknown`,
       next: ['to use it, name this file instead of the directory'],
     })
-  const [last] = archive.backups
-  // Copies of a newer cluster ID may mean that this pki/ is from before a restore.
+  const [latestBackup] = archive.backups
+  // A restore gives the cluster a new ID. So a newer backup with another ID may mean that this controller knows only
+  // the cluster from before a restore.
   if (
     archive.copies !== undefined &&
     choice.clusterId === undefined &&
-    last !== undefined &&
-    last.clusterId !== backup.clusterId
+    latestBackup !== undefined &&
+    latestBackup.clusterId !== backup.clusterId
   )
     session.emit({
       type: 'warning',
-      message: `${last.name} is a later backup, but of the cluster ${last.clusterId}`,
-      next: [`to use the data of that cluster, add --cluster-id ${last.clusterId}`],
+      message: `${latestBackup.name} is a later backup, but of the cluster ${latestBackup.clusterId}`,
+      next: [`to use the data of that cluster, add --cluster-id ${latestBackup.clusterId}`],
     })
   return point
 }
 
 async function latest(session: Session, archive: Archive, choice: PointChoice): Promise<Point> {
   const backup = chooseBackup(session, choice, archive)
-  const replay = choice.name === undefined && choice.journal ? await allAfter(session, archive, backup) : undefined
+  const replay =
+    choice.name === undefined && choice.journal ? await replayAfterBackup(session, archive, backup) : undefined
   return { archive, backup, ...(replay && { replay }) }
 }
 
-/** What the journal adds to a backup. Warns if it continues after a gap. */
-export async function allAfter({ emit }: Session, archive: Archive, backup: BackupJson): Promise<Replayed | undefined> {
+/** Returns the replay of all of the journal that follows a backup. Warns if further revisions lie behind a gap. */
+export async function replayAfterBackup(
+  { emit }: Session,
+  archive: Archive,
+  backup: BackupJson,
+): Promise<Replayed | undefined> {
   const journal = await archive.journal(backup.clusterId)
   const revision = reachFrom(journal.spans, backup.revision)
-  const beyond = journal.segments.reduce((most, { last }) => Math.max(most, last), 0)
-  if (beyond > revision)
+  const lastSavedRevision = journal.segments.reduce((max, { last }) => Math.max(max, last), 0)
+  if (lastSavedRevision > revision)
     emit({
       type: 'warning',
       code: 'journal-gap',
-      message: `the journal lacks revision ${revision + 1}, so the later writes up to revision ${beyond} cannot be restored${notAskedText(journal.notAsked)}`,
+      message: `the journal lacks revision ${revision + 1}, so the later writes up to revision ${lastSavedRevision} cannot be restored${notAskedText(journal.notAsked)}`,
     })
   return revision > backup.revision ? { journal, revision, timeMs: timeOfEnd(journal.segments, revision) } : undefined
 }
 
-export function reportReplay({ emit }: Session, backup: BackupJson, replay: Replayed, isOffered: boolean): void {
+export function reportReplay(
+  { emit }: Session,
+  backup: BackupJson,
+  replay: Replayed,
+  suggestsNoJournal: boolean,
+): void {
   const { journal, revision, timeMs } = replay
   const added = `${countText(revision - backup.revision, 'revision')} to ${backup.name}, up to revision ${revision}`
   const transfer = isLarge(backup) ? `, and the time for ${bytesText(backup.sizeBytes)} to pass the controller` : ''
   const takes = `${secondsText(1000 * replaySeconds(journal, backup, revision))}${transfer}`
-  const offer = isOffered ? '; to leave it out, add --no-journal' : ''
+  const offer = suggestsNoJournal ? '; to leave it out, add --no-journal' : ''
   const time = timeMs === undefined ? '' : ` (${timeText(timeMs)})`
   emit({ type: 'note', message: `the journal adds ${added}${time}; its replay takes about ${takes}${offer}` })
 }
@@ -111,40 +133,49 @@ export function reportReplay({ emit }: Session, backup: BackupJson, replay: Repl
 async function atMoment(session: Session, archive: Archive, choice: PointChoice, moment: Moment): Promise<Point> {
   const { name, presentId } = choice
   const named = archive.backups.find((each) => each.name === name)
-  const present = archive.backups.find((each) => each.clusterId === presentId)?.clusterId
+  const presentIdIfBackedUp = archive.backups.find((each) => each.clusterId === presentId)?.clusterId
   // This throws the error for a name that no backup has.
   if (name !== undefined && named === undefined) chooseBackup(session, choice, archive)
-  const { clusterId } = named ?? newestOf(archive.backups, choice.clusterId ?? present)
-  let era = await readEra(archive, clusterId)
+  const { clusterId } = named ?? newestGoodBackup(archive.backups, choice.clusterId ?? presentIdIfBackedUp)
+  // The backups and the journal of that cluster ID.
+  let generation = await readGeneration(archive, clusterId)
+  // The wanted revision may be so new that the hosts have not saved it yet. Then make them save the journal now.
   const isUnsaved =
     moment.kind === 'revision' &&
-    era.journal.segments.every(({ last }) => last < moment.revision) &&
-    era.backups.every((each) => each.revision !== moment.revision)
+    generation.journal.segments.every(({ last }) => last < moment.revision) &&
+    generation.backups.every((each) => each.revision !== moment.revision)
   if (isUnsaved && clusterId === presentId) {
     await archive.saveJournal?.()
-    era = await readEra(archive, clusterId)
+    generation = await readGeneration(archive, clusterId)
   }
-  const { journal } = era
-  const notRestorable = (what: string): DeployError => noWay(session, archive, journal, clusterId, what)
-  let [revision, timeMs]: [number, number | undefined] = [moment.kind === 'revision' ? moment.revision : 0, undefined]
+  const { journal } = generation
+  const notRestorable = (what: string): DeployError => notRestorableError(session, archive, journal, clusterId, what)
+  let revision: number = moment.kind === 'revision' ? moment.revision : 0
+  let timeMs: number | undefined = undefined
   if (moment.kind === 'time') {
-    const mark = await markAt(session, era, moment)
+    const mark = await findMarkAt(session, generation, moment)
     if (mark === undefined) throw notRestorable(timeText(moment.timeMs))
     ;({ revision, timeMs } = mark)
   }
-  const bases = named === undefined ? era.backups : [named]
-  // Of a copy without a description, only the time is known.
+  const bases = named === undefined ? generation.backups : [named]
+  // A copy without an .info file has the revision 0, so find it by its time.
   const base =
     revision === 0
       ? bases.find((each) => markOfBackup(each).timeMs === timeMs)
       : baseFor(revision, bases, journal.spans)
   if (base === undefined) throw notRestorable(`revision ${revision}${named === undefined ? '' : ` from ${named.name}`}`)
-  timeMs ??= await reportTimeOf(session, era, revision)
+  timeMs ??= await reportTimeOf(session, generation, revision)
   const backup = chooseBackup(session, { ...choice, name: base.name }, archive)
   return { archive, backup, ...(revision > backup.revision && { replay: { journal, revision, timeMs } }) }
 }
 
-function noWay(session: Session, archive: Archive, journal: Journal, clusterId: string, what: string): DeployError {
+function notRestorableError(
+  session: Session,
+  archive: Archive,
+  journal: Journal,
+  clusterId: string,
+  what: string,
+): DeployError {
   const others = new Set(archive.backups.map((each) => each.clusterId).filter((id) => id !== clusterId))
   const hasJournal = archive.copies !== undefined || session.cluster.backup?.journalS !== undefined
   return refusedError({

@@ -18,7 +18,7 @@ export function readSnapshot(
   )
 }
 
-/** False also if the file cannot be read: its reader explains why. */
+/** Also false if the file cannot be read, which the snapshot's reader then reports. */
 export function isLargeFile(file: string): boolean {
   try {
     return isLarge({ sizeBytes: statSync(file).size })

@@ -1,15 +1,15 @@
 import type { Feature } from '#session/feature.ts'
-import { restorationClaim } from './claim.ts'
 import { addRecover, addSnapshotRestore } from './cli.ts'
 import { recoverName, replaceName, restoreName } from './operation-names.ts'
+import { restorationRecordRules } from './record-rules.ts'
 
 const load = async () => (await import('./restore/recorded.ts')).recordedRestoration
 
 export const recovery: Feature = {
   commands: [addSnapshotRestore, addRecover],
   operations: {
-    [restoreName]: { claim: restorationClaim(restoreName) },
-    [replaceName]: { claim: restorationClaim(replaceName), load },
-    [recoverName]: { claim: restorationClaim(recoverName), load },
+    [restoreName]: { claim: restorationRecordRules(restoreName) },
+    [replaceName]: { claim: restorationRecordRules(replaceName), load },
+    [recoverName]: { claim: restorationRecordRules(recoverName), load },
   },
 }

@@ -16,8 +16,8 @@ export function busyProbe({ service }: Pick<Cluster, 'service'>): Probe {
  * Waits for running backups and defragmentations on all hosts, because a host may be backing up another host's member.
  */
 export function waitsForBusy({ service }: Cluster, observed: ObservedState): EtcdChange[] {
-  return reachedHosts(observed).flatMap(([host, on]): EtcdChange[] => {
-    const work = answerOf(on, 'busy')?.stdout.trim() ?? ''
+  return reachedHosts(observed).flatMap(([host, hostState]): EtcdChange[] => {
+    const work = answerOf(hostState, 'busy')?.stdout.trim() ?? ''
     if (work === '') return []
     const what = `wait for the running ${work}`
     const cancel = `or cancel the backup: ${suggest`exec --sudo --on ${host} -- systemctl stop ${service.name}-backup`}`

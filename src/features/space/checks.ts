@@ -6,7 +6,7 @@ import { activeAlarms } from '#observe/active-alarms.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { bytesText } from '#ui/units.ts'
-import { databasesOf, type Database } from './databases.ts'
+import { databasesOf, type MemberDatabase } from './databases.ts'
 import { defragTool } from './steps.ts'
 
 /**
@@ -22,35 +22,38 @@ export function checkNotCorrupt(observed: ObservedState): Problem[] {
   })
 }
 
+const twoWalFilesBytes = 128 * 2 ** 20
+
 export function checkHasQuorum(cluster: Cluster, observed: ObservedState): Problem[] {
   if (hasQuorum(cluster, observed)) return []
-  const isAnothers = reachedHosts(observed).some(([, { formed, others }]) => formed === undefined && others.length > 0)
+  // A host without our bootstrap marker, on which another etcd runs.
+  const isUnmanaged = reachedHosts(observed).some(([, { formed, others }]) => formed === undefined && others.length > 0)
   return refusal({
     message: 'too few members are healthy to reclaim space',
     tried: 'count the healthy members',
-    next: isAnothers
+    next: isUnmanaged
       ? `if another tool has set up the members, convert them first: ${suggest`adopt --convert`}`
       : `repair the members first: ${suggest`status`} shows the cause`,
   })
 }
 
 /**
- * A defragmentation writes a second copy of the data, and etcd needs room for two more files of its log. `inUseBytes`:
- * the least that a compaction may leave.
+ * Checks the tool and the disk space for a defragmentation. It writes a second copy of the data, and etcd needs space
+ * for two more WAL files. `inUseBytes` overrides the size of the data, for a check before a compaction.
  */
 export function checkDefrag(cluster: Cluster, name: NodeName, observed: ObservedState, inUseBytes?: number): Problem[] {
-  const on = reached(observed, name)
+  const hostState = reached(observed, name)
   const database = databasesOf(observed).find((each) => each.name === name)
-  if (on === undefined || database === undefined) return []
+  if (hostState === undefined || database === undefined) return []
   const tool = defragTool(cluster, database.version)
-  if (!on.files.has(tool))
+  if (!hostState.files.has(tool))
     return refusalOn(name, {
       message: `${tool} is missing, so the member cannot be defragmented`,
       next: `set binaries in the inventory to a complete release of etcd, then: ${suggest`up`}`,
     })
   const { data } = clusterOn(cluster, name).paths
-  const freeBytes = 1024 * (on.space.get(data)?.freeKiB ?? Infinity)
-  const neededBytes = (inUseBytes ?? database.inUseBytes ?? database.sizeBytes) + 128 * 2 ** 20
+  const freeBytes = 1024 * (hostState.space.get(data)?.freeKiB ?? Infinity)
+  const neededBytes = (inUseBytes ?? database.inUseBytes ?? database.sizeBytes) + twoWalFilesBytes
   if (freeBytes >= neededBytes) return []
   return refusalOn(name, {
     message: `a defragmentation needs ${bytesText(neededBytes)} of free disk space for a second copy of the data`,
@@ -66,7 +69,7 @@ export function checkDefrag(cluster: Cluster, name: NodeName, observed: Observed
  */
 export function leftOutProblems(
   { nodes }: Cluster,
-  databases: readonly Pick<Database, 'name'>[],
+  databases: readonly Pick<MemberDatabase, 'name'>[],
   { wasFull } = { wasFull: false },
 ): Problem[] {
   const message = 'the member is not healthy or could not be read, so its database was left out'

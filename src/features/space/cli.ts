@@ -8,7 +8,7 @@ export function addSpace(root: Command, end: (code: number) => void): void {
     kind: 'reads',
     connectMs: 5000,
     variants: { '--reclaim': { kind: 'changes' } },
-    listed: { group: 'Emergencies', place: 40, summary: 'show the size of the databases, or free space' },
+    listed: { group: 'Emergencies', position: 40, summary: 'show the size of the databases, or free space' },
   })
   withHostOptions(space, ['space', 'space inventory.ts --keys', 'space --reclaim'])
     .description('show the size and growth of the databases, or free space after "database space exceeded"')

@@ -9,12 +9,12 @@ import { reachedHosts } from '#observe/state.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { leftOutProblems } from './checks.ts'
-import { databasesOf, defragPays, isOutOfSpace, type Database } from './databases.ts'
+import { databasesOf, defragPays, isOutOfSpace, type MemberDatabase } from './databases.ts'
 import { dayWhenFull, growthPerDay } from './growth.ts'
-import { spaceText, type SpaceJson } from './report.ts'
+import { spaceReportText, type SpaceJson } from './report.ts'
 
 export interface SpaceOptions extends ChangeOptions {
   keys?: true
@@ -25,19 +25,19 @@ export interface SpaceOptions extends ChangeOptions {
 export async function space(options: SpaceOptions): Promise<ExitCode> {
   if (options.reclaim === true) return (await import('./reclaim.ts')).reclaim(options)
   return withSession({ command: 'space', stdout: 'answer' }, options, async (session) => {
-    const found = await readSpace(session, options)
+    const report = await readSpace(session, options)
     const style = {
-      colors: await colorsOf('stdout'),
+      colors: await loadColorsFor('stdout'),
       ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
     }
-    session.answer(`${options.json === true ? jsonText(found) : spaceText(found, style)}\n`)
-    return found.outOfSpace || found.silent.length > 0 ? exitCode.failed : exitCode.done
+    session.answer(`${options.json === true ? jsonText(report) : spaceReportText(report, style)}\n`)
+    return report.outOfSpace || report.silent.length > 0 ? exitCode.failed : exitCode.done
   })
 }
 
 async function readSpace(session: Session, { keys }: SpaceOptions): Promise<SpaceJson> {
   const { cluster, observed } = await observeMembers(session)
-  // Older releases tell their sizes without a login.
+  // Refuse a missing login only if no size is known, because older releases of etcd report their sizes without one.
   if (databasesOf(observed).length === 0) refuseWithoutLogin(cluster, observed)
   const [databases, compactedBy, listing] = await Promise.all([
     withPartInUse(session, databasesOf(observed)),
@@ -47,6 +47,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
   refuse(session, leftOutProblems(cluster, databases))
   const ids = reachedHosts(observed).map(([, { etcd, formed }]) => etcd?.clusterId ?? formed?.clusterId)
   const backups = (listing?.backups ?? []).filter(({ clusterId }) => ids.includes(clusterId))
+  // The sizes of this cluster's backups show how fast the data grows.
   const growth = growthPerDay(backups, Date.now())
   const unread = listing?.unread.map(({ host }) => host) ?? []
   const names = cluster.nodes.map(({ name }) => name)
@@ -64,6 +65,7 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
         fullOn: dayWhenFull(database, growth, Date.now()),
         fragmented: defragPays(database),
       })),
+    // The members that have not reported a size.
     silent: names.filter((name) => databases.every((each) => each.name !== name)),
     outOfSpace: isOutOfSpace(observed),
     compactedBy,
@@ -73,9 +75,10 @@ async function readSpace(session: Session, { keys }: SpaceOptions): Promise<Spac
 }
 
 /** etcd 3.3 reports the part in use only in its metrics. */
-async function withPartInUse(session: Session, databases: Database[]): Promise<Database[]> {
+async function withPartInUse(session: Session, databases: MemberDatabase[]): Promise<MemberDatabase[]> {
   if (databases.every(({ inUseBytes }) => inUseBytes !== undefined)) return databases
   const pki = await session.state.openPki().catch(() => undefined)
+  // Connects to the members' ports, which also reads their metrics.
   const wires = await observeWires(session, wireCredentials(session.cluster, pki))
   return databases.map((database) => {
     const answer = wires.get(database.name)?.metrics

@@ -1,40 +1,44 @@
-import { atLeast, minorSeries } from '#etcd/releases/versions.ts'
-import { defragPays, hasMuchFree, type Database } from './databases.ts'
+import { safeDefragSince } from '#etcd/releases/changes.ts'
+import { isSince } from '#etcd/releases/flags.ts'
+import { defragPays, hasMuchFree, type MemberDatabase } from './databases.ts'
 
 export interface Defrag {
   name: string
+  /** Whether the member is stopped for it, or keeps serving. */
   way: 'stopped' | 'serving'
 }
 
 /**
- * Chooses the next defragmentation after those that this run has `done`. Clients leave a stopped member at once, but
- * wait for a serving one (etcd-io/etcd#16278). So a member keeps serving only if the quorum needs its vote, or if
- * stopping has proved useless.
+ * Chooses the next defragmentation after those that this run has `done`. Clients fail over from a stopped member at
+ * once, but wait for one that defragments while it serves (etcd-io/etcd#16278). So a member keeps serving only if the
+ * quorum needs its vote, or if stopping has proved useless.
  */
 export function nextDefrag(
-  databases: readonly Database[],
+  databases: readonly MemberDatabase[],
   done: readonly Defrag[],
   { canSpareVoter }: { canSpareVoter: boolean },
-): (Defrag & Database) | undefined {
-  const undone = stillFragmented(databases, done)
+): (Defrag & MemberDatabase) | undefined {
+  const fragmentedAgain = stillFragmented(databases, done)
   const database = databases.find((each) => {
-    const own = done.filter(({ name }) => name === each.name)
-    if (own.length === 0) return defragPays(each)
-    return own.length === 1 && own[0]?.way === 'stopped' && undone.includes(each)
+    const memberDefrags = done.filter(({ name }) => name === each.name)
+    if (memberDefrags.length === 0) return defragPays(each)
+    // A member gets a second try only if the first one stopped it, and did not help.
+    return memberDefrags.length === 1 && memberDefrags[0]?.way === 'stopped' && fragmentedAgain.includes(each)
   })
   if (database === undefined) return undefined
-  const keepsServing = !canSpareVoter || undone.length > 0 || done.some(({ way }) => way === 'serving')
+  const keepsServing = !canSpareVoter || fragmentedAgain.length > 0 || done.some(({ way }) => way === 'serving')
   return { ...database, way: keepsServing && isSafeWhileServing(database.version) ? 'serving' : 'stopped' }
 }
 
-/** A member that has missed too many writes while it was stopped gets the leader's file, with all its free space. */
-export function stillFragmented(databases: readonly Database[], done: readonly Defrag[]): Database[] {
+/**
+ * The members that were defragmented and have much free space again. A member that has missed too many writes while it
+ * was stopped gets the leader's file, with all its free space.
+ */
+export function stillFragmented(databases: readonly MemberDatabase[], done: readonly Defrag[]): MemberDatabase[] {
   return databases.filter((each) => done.some(({ name }) => name === each.name) && hasMuchFree(each))
 }
 
-/** Earlier releases can damage their data if a serving member is defragmented. */
+/** Whether this release can defragment a serving member. Earlier ones can damage their data that way. */
 export function isSafeWhileServing(version: string): boolean {
-  return atLeast(version, fixedIn[minorSeries(version)] ?? '3.7')
+  return isSince(safeDefragSince, version)
 }
-
-const fixedIn: Partial<Record<string, string>> = { '3.4': '3.4.38', '3.5': '3.5.23', '3.6': '3.6.5' }

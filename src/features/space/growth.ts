@@ -1,5 +1,5 @@
 import { clockToleranceMs, type BackupJson } from '#features/past/api.ts'
-import type { Database } from './databases.ts'
+import type { MemberDatabase } from './databases.ts'
 
 const dayMs = 86_400_000
 
@@ -12,12 +12,12 @@ export function growthPerDay(
     .map((backup) => ({ ...backup, atMs: Date.parse(backup.time) }))
     .filter(({ atMs, sizeBytes }) => nowMs - atMs <= 14 * dayMs && atMs <= nowMs + clockToleranceMs && sizeBytes > 0)
     .toSorted((a, b) => a.atMs - b.atMs)
-  // The files of members differ in size, and each host usually saves the same member.
+  // Compare only backups of one host: the members' files differ in size, and each host usually saves the same member.
   const spans = [...Map.groupBy(recent, ({ host }) => host).values()].map((ofHost) => {
     const span = { bytes: 0, ms: 0 }
     for (const [index, { sizeBytes, atMs }] of ofHost.entries()) {
       const before = ofHost[index - 1]
-      // A defragmentation hides the growth between two backups.
+      // Skip an interval in which the file has shrunk, because a defragmentation hides the growth.
       if (before === undefined || sizeBytes < 0.95 * before.sizeBytes) continue
       span.bytes += sizeBytes - before.sizeBytes
       span.ms += atMs - before.atMs
@@ -31,7 +31,7 @@ export function growthPerDay(
 
 /** The day on which the quota is reached. Null if that is unknown, or more than ten years away. */
 export function dayWhenFull(
-  { sizeBytes, inUseBytes = sizeBytes, quotaBytes }: Database,
+  { sizeBytes, inUseBytes = sizeBytes, quotaBytes }: MemberDatabase,
   perDay: number | null,
   nowMs: number,
 ): string | null {

@@ -9,13 +9,13 @@ import { syntaxOf } from '#inventory/source/syntax.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
 import { bytesText } from '#ui/units.ts'
-import { isFull, isTight, type Database } from './databases.ts'
+import { isFull, isTight, type MemberDatabase } from './databases.ts'
 
 /**
- * Offers a quota that is large enough for the `full` databases. Returns the cluster of the edited inventory, or throws
- * an error that lists the alternatives.
+ * Offers a larger quota for the databases in `full`, which are at or near their quota even after a compaction and a
+ * defragmentation. Returns the cluster of the edited inventory, or throws an error that lists the alternatives.
  */
-export async function offerLargerQuota(session: Session, full: readonly Database[]): Promise<Cluster> {
+export async function offerLargerQuota(session: Session, full: readonly MemberDatabase[]): Promise<Cluster> {
   const { cluster, ask } = session
   const hasRoom = ({ nodes }: Cluster): boolean =>
     full.every((database) => {
@@ -31,10 +31,13 @@ export async function offerLargerQuota(session: Session, full: readonly Database
       .map((each) => `${each.name}: ${bytesText(each.sizeBytes)} of ${bytesText(each.quotaBytes)}`)
       .join(', '),
   }
-  const refusal = (first: string) =>
+  const refusal = (firstAdvice: string) =>
     refusedError({
       ...facts,
-      next: [first, `or delete keys, and run the same command again; to find the largest: ${suggest`space --keys`}`],
+      next: [
+        firstAdvice,
+        `or delete keys, and run the same command again; to find the largest: ${suggest`space --keys`}`,
+      ],
     })
   const confirm = (action: string): Promise<void> =>
     confirmedOr(
@@ -42,6 +45,7 @@ export async function offerLargerQuota(session: Session, full: readonly Database
       { question: `The present keys alone fill the quota. Do you want to ${action}?`, flag: '--yes' },
       refusal(`to ${action}: ${suggest`space --reclaim --yes`}`),
     )
+  // The user may have raised the quota in the inventory already, so that only the restart is missing.
   if (hasRoom(cluster)) {
     await confirm('restart the members with the larger quota of the inventory')
     return cluster
@@ -50,6 +54,8 @@ export async function offerLargerQuota(session: Session, full: readonly Database
   if (larger !== undefined) {
     await confirm(`raise the quota to ${larger} in the inventory and restart the members`)
     const edit = (source: string): Edited => withQuota(source, full, larger)
+    // `toMake` is shown if the user must edit the file by hand, and `leadsTo` checks the edited inventory. `outdated`
+    // would list old values that should not remain elsewhere in the file.
     const edited = await changeInventoryFile(session, {
       edit,
       toMake: [byHand],
@@ -63,10 +69,10 @@ export async function offerLargerQuota(session: Session, full: readonly Database
 }
 
 /** Doubles the quota until the data fits. Undefined if even 8 GiB, the most that etcd recommends, are too few. */
-export function largerQuota(full: readonly Database[]): string | undefined {
+export function largerQuota(full: readonly MemberDatabase[]): string | undefined {
   let mebibytes = Math.ceil(Math.max(...full.map(({ quotaBytes }) => quotaBytes)) / 2 ** 20)
-  while (mebibytes < 8192) {
-    mebibytes = Math.min(8192, 2 * mebibytes)
+  while (mebibytes < maxQuotaMiB) {
+    mebibytes = Math.min(maxQuotaMiB, 2 * mebibytes)
     const quotaBytes = mebibytes * 2 ** 20
     if (!full.some((database) => isTight({ ...database, quotaBytes })))
       return mebibytes % 1024 === 0 ? `${mebibytes / 1024}GiB` : `${mebibytes}MiB`
@@ -78,13 +84,17 @@ export function largerQuota(full: readonly Database[]): string | undefined {
 export function withQuota(source: string, nodes: readonly { name: string }[], to: string): Edited {
   const syntax = syntaxOf(source)
   if ('why' in syntax) return { kind: 'computed', why: syntax.why }
+  // `owner` is the path of a node, or empty for the cluster. `from` is set only if a quota is written at that place.
   const editAt = (...owner: string[]): InventoryEdit => {
     const path = [...owner, 'settings', setting]
     const written = whereWritten(syntax.file, path)
     return { path, to, ...(written.kind === 'literal' && { from: valueOf(written.literal) }) }
   }
-  const edits = nodes.map(({ name }) => editAt('nodes', name)).map((own) => (own.from === undefined ? editAt() : own))
+  const edits = nodes
+    .map(({ name }) => editAt('nodes', name))
+    .map((nodeEdit) => (nodeEdit.from === undefined ? editAt() : nodeEdit))
   return editInventory(source, edits)
 }
 
 const setting = 'quota-backend-bytes'
+const maxQuotaMiB = 8192

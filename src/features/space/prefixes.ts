@@ -1,7 +1,9 @@
 import type { StoredRevision } from '#etcd/snapshot/snapshot-contents.ts'
 
+/** One stored version of a key. `addedKeys` is 1 if it creates the key, -1 if it deletes it, and otherwise 0. */
 type Counted = Pick<StoredRevision, 'key' | 'sizeBytes' | 'addedKeys'>
 
+/** The totals of all keys that begin with one prefix. */
 export interface PrefixJson {
   /** Bytes other than printable ASCII are written as `\xNN`. Empty for the rest, if there are too many prefixes. */
   prefix: string
@@ -13,7 +15,7 @@ export interface PrefixJson {
   sizeBytes: number
 }
 
-/** `below` is dropped if it gets too many entries: then the next part is an ID, not a kind of keys. */
+/** A prefix in the tree of keys. `below` is dropped if it gets too many entries, since the next part is then an ID. */
 interface Directory {
   sum: PrefixJson
   below: Map<string, Directory> | undefined
@@ -27,11 +29,12 @@ export class Prefixes {
   readonly #tops = new Map<string, Directory>()
 
   add = (revision: Counted): void => {
-    const key = revision.key.toString('latin1', 0, 200)
-    // Keys without a separator are often a word and a number.
+    const key = revision.key.toString('latin1', 0, maxPrefixBytes)
+    // A part ends with `/` or `:`. A key without these is often a word and a number, so it is cut before its first
+    // digit.
     const [, first = key.replace(/(?<=.)\d.*/s, ''), second = '', third = ''] =
       /^(.[^/:]*[/:])([^/:]*[/:])?([^/:]*[/:])?/s.exec(key) ?? []
-    const name = this.#tops.has(first) || this.#tops.size < 10_000 ? first : ''
+    const name = this.#tops.has(first) || this.#tops.size < maxTopPrefixes ? first : ''
     const deeper = name === '' ? [] : [name + second, ...(second.includes('.') ? [name + second + third] : [])]
     let parent = entryOf(this.#tops, name)
     count(parent.sum, revision)
@@ -39,20 +42,25 @@ export class Prefixes {
       if (parent.below === undefined) return
       const directory = entryOf(parent.below, prefix)
       count(directory.sum, revision)
-      if (parent.below.size > 500) parent.below = undefined
+      if (parent.below.size > maxChildren) parent.below = undefined
       parent = directory
     }
   }
 
-  largest(most: number): PrefixJson[] {
+  largest(limit: number): PrefixJson[] {
     const leaves = ({ sum, below }: Directory): PrefixJson[] =>
       below?.size ? [...below.values()].flatMap(leaves) : [sum]
     return [...this.#tops.values()]
       .flatMap(leaves)
       .toSorted((a, b) => b.sizeBytes - a.sizeBytes)
-      .slice(0, most)
+      .slice(0, limit)
   }
 }
+
+const maxPrefixBytes = 200
+/** Further keys are summed under the empty prefix. */
+const maxTopPrefixes = 10_000
+const maxChildren = 500
 
 function entryOf(directories: Map<string, Directory>, prefix: string): Directory {
   const directory = directories.get(prefix) ?? { sum: empty(prefix), below: new Map() }

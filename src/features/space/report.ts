@@ -38,7 +38,7 @@ interface MemberSpace {
 
 type TableStyle = Parameters<typeof table>[2]
 
-export function spaceText(space: SpaceJson, style: TableStyle): string {
+export function spaceReportText(space: SpaceJson, style: TableStyle): string {
   const rows = space.members.map(({ name, sizeBytes, inUseBytes, quotaBytes, growthBytesPerDay, fullOn }) => [
     name,
     bytesText(sizeBytes),

@@ -11,19 +11,24 @@ import { openProvider } from '#session/stages/etcd-provider.ts'
 import { checkDefrag, checkNotCorrupt } from './checks.ts'
 import { defragsIn } from './steps.ts'
 
+/** One run of `space --reclaim`. */
 export interface Reclaiming {
   session: Session
   options: ChangeOptions
+  /** What this run checks and may write, where that differs from `up`. */
   change: ChangeRun
   /** The state before the first change. */
   before: ObservedState
 }
 
+/** The stages in their order: the name of each, as the user sees it, and its steps. */
 type StepsByStage = Record<string, EtcdStage['steps']>
 
-/** Changes the members that run. Whatever is wrong with the hosts of the others does not stop the repair. */
+/**
+ * Applies steps to the running members only, so that a problem on the host of a stopped member cannot block the repair.
+ */
 export function onRunning(run: Reclaiming, stepsByStage: StepsByStage): Promise<ObservedState> {
-  const running = run.session.cluster.nodes.filter(({ name }) => runs(reached(run.before, name)))
+  const running = run.session.cluster.nodes.filter(({ name }) => isRunning(reached(run.before, name)))
   return applyOn(
     run,
     running.map(({ name }) => name),
@@ -59,19 +64,24 @@ async function applyOn(
   names: readonly NodeName[],
   stepsByStage: StepsByStage,
 ): Promise<ObservedState> {
+  // As with `--on`, only these hosts are changed, and problems of the others do not stop the run.
   const session = { ...run.session, on: new Set(names) }
   const { cluster } = session
-  // No stage counts as reached in advance: whether it has work shows only after the stage before it.
+  // The engine skips the stages whose goal is `reached`. None is skipped here, because the work of a stage is known
+  // only after the stage before it.
   const stages = Object.entries(stepsByStage).flatMap(([name, steps]) =>
     steps.length === 0 ? [] : [{ name, steps, reached: () => false }],
   )
+  // The provider gives the engine all that is specific to etcd: how to read the hosts, the desired state and the
+  // checks.
   const provider = await openProvider(session, run.change)
+  // Check the disk space again right before each defragmentation.
   const guard = (next: EtcdChange, _: unknown, observed: ObservedState): Problem | undefined =>
     defragsIn([next]).flatMap(({ name }) => checkDefrag(cluster, name, observed))[0]
   return (await applyStages(session, { stages, provider, check: checkNotCorrupt, guard }, run.options)).observed
 }
 
 /** Whether the member runs. A process alone is no proof, because a member in a crash loop has one at times. */
-function runs(on: ReachedHost | undefined): boolean {
-  return on?.process !== undefined && (on.unit.active === 'active' || on.unit.restarts === 0)
+function isRunning(hostState: ReachedHost | undefined): boolean {
+  return hostState?.process !== undefined && (hostState.unit.active === 'active' || hostState.unit.restarts === 0)
 }

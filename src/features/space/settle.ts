@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
-import { ownProbe } from '#observe/probe/answers.ts'
+import { playbookProbe } from '#observe/probe/answers.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { applyWave } from '#session/stages/apply.ts'
@@ -16,9 +16,10 @@ import { busyProbe, waitsForBusy } from './busy.ts'
  */
 export async function observeSettled(session: Session): Promise<ObservedState> {
   for (let readingsLeft = 8; ; readingsLeft--) {
-    const observed = await observeHosts(session, [(cluster) => ownProbe(busyProbe(cluster))])
+    const observed = await observeHosts(session, [(cluster) => playbookProbe(busyProbe(cluster))])
     const waits = waitsForBusy(session.cluster, observed)
-    const isSettled = waits.length === 0 && reachedHosts(observed).every(([, on]) => isHealthy(on) || !runs(on))
+    const isSettled =
+      waits.length === 0 && reachedHosts(observed).every(([, hostState]) => isHealthy(hostState) || !runs(hostState))
     if (isSettled || readingsLeft === 0) return observed
     if (waits.length === 0) await sleep(1000, undefined, { signal: session.signal })
     else {

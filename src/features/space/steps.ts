@@ -21,10 +21,14 @@ import { start } from '#steps/start.ts'
 import { withGrowth } from '#steps/with-growth.ts'
 import { bytesText } from '#ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
-import { healthyDatabases, isFull, isOutOfSpace, type Database } from './databases.ts'
+import { healthyDatabases, isFull, isOutOfSpace, type MemberDatabase } from './databases.ts'
 import { nextDefrag, type Defrag } from './defrag-plan.ts'
 
-/** The changes that this run has finished. The hosts do not show them: clients may have filled the space again. */
+/**
+ * The changes that this run has finished. The engine calls a step's `next` until it returns no more changes, and a step
+ * normally derives these from the state of the hosts alone. The steps that free space also need this list: clients may
+ * fill the space again, and the step would never end.
+ */
 export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
 
 /** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
@@ -33,6 +37,7 @@ export const awaitStarting: EtcdStep = {
   next: (desired, observed) => start.next(desired, observed).filter(({ waits }) => waits === true),
 }
 
+/** Compacts the history up to `revision`, with one change for each healthy member. */
 export function compact(revision: bigint, finished: Finished): EtcdStep {
   const what = 'compact the history'
   return {
@@ -49,7 +54,7 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
             args: [
               ...memberAccess(cluster, node),
               String(revision),
-              markFor(cluster, observed),
+              compactionMarkerPath(cluster, observed),
               String(bytesInUse(node, observed)),
             ],
           },
@@ -57,20 +62,22 @@ export function compact(revision: bigint, finished: Finished): EtcdStep {
   }
 }
 
-/** `among`: the only members that it may defragment. */
+/** Defragments the members that are worth it, one at a time. With `among`, only these members are considered. */
 export function defragment(cluster: Cluster, finished: Finished, among?: readonly string[]): EtcdStep {
   return {
     name: 'defragment',
+    // Start only after all earlier changes have succeeded on all hosts.
     barrier: true,
+    // Finds a backup or another defragmentation that is running. The step waits for those first.
     probe: busyProbe(cluster),
     next: (_, observed) => {
       const canSpareVoter = failuresSurvived(linkedVoters(cluster, observed)) > 0
       const databases = healthyDatabases(observed).filter(({ name }) => among?.includes(name) !== false)
-      const next = nextDefrag(databases, defragsIn(finished), { canSpareVoter })
-      const node = cluster.nodes.find(({ name }) => name === next?.name)
-      if (next === undefined || node === undefined) return []
+      const defrag = nextDefrag(databases, defragsIn(finished), { canSpareVoter })
+      const node = cluster.nodes.find(({ name }) => name === defrag?.name)
+      if (defrag === undefined || node === undefined) return []
       const waits = waitsForBusy(cluster, observed)
-      return waits.length > 0 ? waits : [defragChange(cluster, node, next, observed)]
+      return waits.length > 0 ? waits : [defragChange(cluster, node, defrag, observed)]
     },
   }
 }
@@ -89,6 +96,7 @@ export function shrinkStopped(finished: Finished): EtcdStep {
   }
 }
 
+/** Clears the alarm NOSPACE, once no healthy member is at its quota any more. */
 export const disarm: EtcdStep = {
   name: 'disarm',
   next: ({ cluster }, observed) => {
@@ -114,19 +122,26 @@ export const disarm: EtcdStep = {
   },
 }
 
-function defragChange(cluster: Cluster, node: Node, defrag: Defrag & Database, observed: ObservedState): EtcdChange {
+/** The change that defragments one member. `way` says whether it is `stopped` for that, or keeps `serving`. */
+function defragChange(
+  cluster: Cluster,
+  node: Node,
+  defrag: Defrag & MemberDatabase,
+  observed: ObservedState,
+): EtcdChange {
   const { name, version, sizeBytes, inUseBytes, way } = defrag
   const { paths, service } = clusterOn(cluster, node)
-  const on = reached(observed, name)
-  const transferee = on !== undefined && isLeader(on) ? (successorsOf(observed, name) ?? '') : ''
-  const offline = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
+  const hostState = reached(observed, name)
+  // A leader first hands its leadership to another member. An empty argument means that there is nothing to hand over.
+  const transferee = hostState !== undefined && isLeader(hostState) ? (successorsOf(observed, name) ?? '') : ''
+  const offlineArgs = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
   return {
     ...longChange(node, observed),
     what: defragNames[way],
     why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
     takesDown: name,
     script: withGrowth(
-      { text: scripts[way], args: [transferee, ...offline, ...memberArguments(cluster, node)] },
+      { text: scripts[way], args: [transferee, ...offlineArgs, ...memberArguments(cluster, node)] },
       `${paths.data}/member/snap`,
       inUseBytes,
     ),
@@ -140,16 +155,20 @@ export function defragTool(cluster: Cluster, version: string): string {
   return layoutOf(cluster)[atLeast(version, '3.6') ? 'etcdutl' : 'etcdctl']
 }
 
+/** Picks the defragmentations from a list of changes, by their descriptions. */
 export function defragsIn(finished: Finished): Defrag[] {
-  const ways = ['stopped', 'serving'] as const
+  const modes = ['stopped', 'serving'] as const
   return finished.flatMap(({ host, what }) =>
-    ways.filter((way) => defragNames[way] === what).map((way) => ({ name: host, way })),
+    modes.filter((mode) => defragNames[mode] === what).map((mode) => ({ name: host, way: mode })),
   )
 }
 
 const defragNames = { stopped: 'stop and defragment the member', serving: 'defragment the serving member' }
 
-/** The sizes after these changes cannot be predicted. */
+/**
+ * The common fields of the slow changes. `predict` should return the state after the change, but leaves it as it is,
+ * because the resulting sizes are unknown.
+ */
 function longChange(
   { name, timeouts }: Node,
   observed: ObservedState,
@@ -164,12 +183,14 @@ function bytesInUse({ name }: Node, observed: ObservedState): number {
 }
 
 /**
- * Returns the path of `reclaimedMark` if a database is nearly full, because a stopped member could then reach the quota
- * while it catches up. Otherwise returns an empty text.
+ * A stopped member misses the compaction, and if the database was nearly full, it may reach the quota when it catches
+ * up. Returns the path of the marker file with which the script records such a compaction, or else an empty string.
  */
-function markFor(cluster: Cluster, observed: ObservedState): string {
-  const isLarge = healthyDatabases(observed).some(({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes)
-  return isLarge || isOutOfSpace(observed) ? reclaimedMark(cluster) : ''
+function compactionMarkerPath(cluster: Cluster, observed: ObservedState): string {
+  const isNearlyFull = healthyDatabases(observed).some(
+    ({ sizeBytes, quotaBytes }) => sizeBytes >= nearlyFull * quotaBytes,
+  )
+  return isNearlyFull || isOutOfSpace(observed) ? reclaimedMark(cluster) : ''
 }
 
 function healthyNodes({ nodes }: Cluster, observed: ObservedState): Node[] {

@@ -24,31 +24,35 @@ export function mostlyUnused(observed: ObservedState): NodeName[] {
     .map(({ name }) => name)
 }
 
-/** Whether a member can leave for a defragmentation without a risk for the others. */
+/** Whether all members are healthy, no alarm is active, and one member can be stopped without losing the quorum. */
 export function canDefragment(cluster: Cluster, observed: ObservedState): boolean {
   const isSound = areAllHealthy(cluster, observed) && activeAlarms(observed).length === 0
   return isSound && failuresSurvived(voters(cluster, observed)) > 0
 }
 
 /** Defragments these members one at a time, for as long as `canDefragment` holds. It compacts nothing. */
-export async function defragmentUnused(whole: Session, names: readonly NodeName[]): Promise<void> {
-  const { cluster } = whole
+export async function defragmentUnused(fullSession: Session, names: readonly NodeName[]): Promise<void> {
+  const { cluster } = fullSession
+  // Record the changes that are done, so that no member is defragmented twice.
   const finished: Finished[number][] = []
   const emit: Emit = (event) => {
     if (event.type === 'change-end' && event.outcome === 'done') finished.push(event)
-    whole.emit(event)
+    fullSession.emit(event)
   }
-  const any = defragment(cluster, finished, names)
+  const defragStep = defragment(cluster, finished, names)
   const step: EtcdStep = {
-    ...any,
-    next: (desired, observed) => (canDefragment(cluster, observed) ? any.next(desired, observed) : []),
+    ...defragStep,
+    next: (desired, observed) => (canDefragment(cluster, observed) ? defragStep.next(desired, observed) : []),
   }
-  const before = await observeSettled(whole)
-  const change = { scope: presentFiles, isCertain: true } as const
+  const before = await observeSettled(fullSession)
+  // Restart members with the files that they have, and lock the hosts at once, as there is certainly work to do.
+  const change = { scope: presentFiles, locksAtOnce: true } as const
   await onRunning(
-    { session: { ...whole, emit }, options: {}, before, change },
+    { session: { ...fullSession, emit }, options: {}, before, change },
     { 'members are defragmented': [awaitStarting, step] },
   )
+  // The engine lists every defragmented member as restarted, for the summary. Keep only those that were really stopped.
   for (const name of names)
-    if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped')) whole.restarted.delete(name)
+    if (!defragsIn(finished).some((each) => each.name === name && each.way === 'stopped'))
+      fullSession.restarted.delete(name)
 }

@@ -1,27 +1,35 @@
 import { createHash } from 'node:crypto'
 
+import { migratePkiState, type StoredPkiState } from '#migrations/pki-state.ts'
 import type { State } from '#pki/state.ts'
 
-/** The files of a state: `pki/…` for those in the cluster's directory of `pki/`, and the operation record. */
-export type Files = ReadonlyMap<string, Buffer>
+/**
+ * The files in a shared state, the encrypted archive on the hosts through which administrators exchange `pki/`. The
+ * paths are `pki/…` for the files in the cluster's directory of `pki/`, and `recordName`.
+ *
+ * Each change of `pki/` adds a numbered directory, a revision, such as `pki/7/`. Its `cluster.json` is the index, which
+ * lists all CAs and certificates as of that revision.
+ */
+export type StateFiles = ReadonlyMap<string, Buffer>
 
 /** The SHA-256 of each of these files. */
 export type Digests = Readonly<Record<string, string>>
 
+/** The record of an unfinished operation, such as an upgrade. A state has this file only while there is one. */
 export const recordName = 'operation.json'
 
-/** Far above any real state. A longer encrypted file counts as damaged. */
+/** The size limit of an encrypted state, far above any real one. A larger file counts as damaged. */
 export const largestState = 64 * 2 ** 20
 
-const known = new WeakMap<Buffer, string>()
+const digestCache = new WeakMap<Buffer, string>()
 
 export function digestOf(bytes: Buffer): string {
-  const digest = known.get(bytes) ?? createHash('sha256').update(bytes).digest('hex')
-  known.set(bytes, digest)
+  const digest = digestCache.get(bytes) ?? createHash('sha256').update(bytes).digest('hex')
+  digestCache.set(bytes, digest)
   return digest
 }
 
-export function digestsOf(files: Files): Digests {
+export function digestsOf(files: StateFiles): Digests {
   return Object.fromEntries([...files].map(([path, bytes]) => [path, digestOf(bytes)]))
 }
 
@@ -40,17 +48,18 @@ export function indexPath(revision: number): string {
   return `pki/${revision}/cluster.json`
 }
 
-/** Returns 0 if the paths include no `pki/`. */
+/** The highest revision of `pki/` among these paths, or 0 if they include no `pki/`. */
 export function newestRevision(paths: Iterable<string>): number {
   return [...paths].reduce((newest, path) => (isIndex(path) ? Math.max(newest, revisionIn(path) ?? 0) : newest), 0)
 }
 
-export function indexOf(files: Files): State | undefined {
+/** Parses the newest index. Returns undefined if the files include no `pki/`. */
+export function indexOf(files: StateFiles): State | undefined {
   const bytes = files.get(indexPath(newestRevision(files.keys())))
-  return bytes && (JSON.parse(bytes.toString()) as State)
+  return bytes && migratePkiState(JSON.parse(bytes.toString()) as StoredPkiState, 'pki/ in the shared state')
 }
 
-export function withoutOldIndexes(files: Files): Files {
+export function withoutOldIndexes(files: StateFiles): StateFiles {
   const newest = indexPath(newestRevision(files.keys()))
   return new Map([...files].filter(([path]) => !isIndex(path) || path === newest))
 }

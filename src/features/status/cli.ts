@@ -6,9 +6,11 @@ import { declareCommand } from '#session/declare-command.ts'
 export function addStatus(root: Command, end: (code: number) => void): void {
   const status = declareCommand(root, 'status', {
     kind: 'reads',
+    // Do not wait long for a host that is switched off.
     connectMs: 5000,
+    // Check for a newer shared copy of `pki/` and the inventory while reading the hosts, which saves a round trip.
     sharedState: 'with the first probe',
-    listed: { group: 'Operate', place: 10, summary: 'show the health, alarms and drift of every member' },
+    listed: { group: 'Operate', position: 10, summary: 'show the health, alarms and drift of every member' },
   })
   withHostOptions(status, [
     'status',

@@ -1,10 +1,10 @@
 import type { ExitCode } from '#base/errors.ts'
-import { withoutSidesAdvice } from '#observe/sides.ts'
+import { withoutPartitionsAdvice } from '#observe/partitions.ts'
 import { machineContext } from '#session/machines.ts'
 import { withSession } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
-import { deepened, type StatusOptions } from './deep.ts'
+import { withDataComparison, type StatusOptions } from './deep.ts'
 import { statusOf } from './evaluate.ts'
 import { readStatus } from './read.ts'
 import { loadSections, readMachines } from './sections.ts'
@@ -12,15 +12,15 @@ import { statusText } from './text/status-text.ts'
 
 export function status(options: StatusOptions): Promise<ExitCode> {
   return withSession({ command: 'status', stdout: 'answer' }, options, async (session) => {
-    const reading = await readStatus({ ...session, emit: withoutSidesAdvice(session.emit) }, () =>
+    const reading = await readStatus({ ...session, emit: withoutPartitionsAdvice(session.emit) }, () =>
       readMachines(machineContext({ ...session, options, command: 'status' })),
     )
     const sections = await loadSections()
-    const observed = statusOf(await deepened(session, options, reading), sections)
+    const observed = statusOf(await withDataComparison(session, options, reading), sections)
     const { stdout } = process
     if (options.json === true) session.answer(`${jsonText(observed)}\n`)
     else {
-      const colors = await colorsOf('stdout')
+      const colors = await loadColorsFor('stdout')
       session.answer(`${statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)
     }
     return observed.exitCode

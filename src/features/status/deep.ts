@@ -7,7 +7,7 @@ export interface StatusOptions extends CommonOptions {
 }
 
 /** With `--deep`, adds the comparison of the members' data to a reading. */
-export async function deepened(
+export async function withDataComparison(
   context: ObserveContext,
   { deep }: StatusOptions,
   reading: StatusReading,

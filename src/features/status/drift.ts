@@ -6,7 +6,10 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { KnownOperation } from '#session/operation/recorded.ts'
 import type { EtcdProvider } from '#session/stages/etcd-provider.ts'
 
-/** The changes that `up` would make on the reachable hosts. */
+/**
+ * Drift is the difference between the hosts and the inventory: the changes that `up` would make on the reachable hosts,
+ * or its reasons to refuse. `not-seen` means that it could not be computed.
+ */
 export type ObservedDrift =
   | { kind: 'seen'; changes: DriftChange[]; refused: DeployError[] }
   | { kind: 'not-seen'; why: string; cause?: DeployError | undefined }
@@ -37,8 +40,8 @@ export async function observeDrift(
     return { kind: 'seen', changes: [], refused: problems }
   }
   if (desired === undefined) return { kind: 'not-seen', why: 'the desired state could not be computed' }
-  const found = [...provider.check(observed), ...provider.checkDesired(desired, observed)]
-  const refused = found
+  const allProblems = [...provider.check(observed), ...provider.checkDesired(desired, observed)]
+  const refused = allProblems
     .filter(({ warning, error }) => warning === undefined && isReached(observed, error))
     .map(({ error }) => error)
   if (refused.length > 0) return { kind: 'seen', changes: [], refused }
@@ -71,11 +74,17 @@ export function currentStage(
   desired: DesiredState,
   observed: ObservedState,
 ): OperationProgress {
-  const reached = stageAt(stages, desired, observed)
-  const [before, at] = [stages[reached - 1], stages[reached]]
+  const doneCount = stageAt(stages, desired, observed)
+  const previous = stages[doneCount - 1]
+  const current = stages[doneCount]
   const count = `of ${stages.length}`
-  if (at === undefined) return { text: 'all stages are done', target: before?.target }
-  const isRunning = before === undefined || before.pause === undefined || at.begun?.(desired, observed) === true
-  if (isRunning) return { text: `in stage ${reached + 1} ${count}: ${at.name}`, target: at.target }
-  return { text: `stage ${reached} ${count} is done: ${before.name}; now ${before.pause}`, target: before.target }
+  if (current === undefined) return { text: 'all stages are done', target: previous?.target }
+  // A stage with `pause` is followed by a wait for the user, which lasts until the next stage has begun.
+  const isRunning =
+    previous === undefined || previous.pause === undefined || current.begun?.(desired, observed) === true
+  if (isRunning) return { text: `in stage ${doneCount + 1} ${count}: ${current.name}`, target: current.target }
+  return {
+    text: `stage ${doneCount} ${count} is done: ${previous.name}; now ${previous.pause}`,
+    target: previous.target,
+  }
 }

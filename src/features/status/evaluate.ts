@@ -12,46 +12,53 @@ import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
-import { judge, votes, type Judged } from './health.ts'
+import { judgeHealth, countsForQuorum, type HealthVerdict } from './health.ts'
 import { brokenLinks, isNameProblem, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
 import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus, SectionsJson } from './model.ts'
 import { operationStatus } from './operation.ts'
+import { partitionsStatus } from './partitions.ts'
 import type { StatusReading } from './reading.ts'
-import { sidesStatus } from './sides.ts'
 
+/** Turns what was read from the hosts into the result of `status`, with its exit code. */
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
   const { cluster, now } = reading
-  const readings = memberReadings(reading)
-  const judged = readings.map((member) => ({
+  const perMember = memberReadings(reading)
+  const judged = perMember.map((member) => ({
     member,
-    verdict: isSetUpByHand(cluster, member) ? byHand : judge(member),
+    verdict: isSetUpByHand(cluster, member) ? setUpByHandVerdict : judgeHealth(member),
   }))
-  const whole = {
-    index: leaderIndex(readings),
-    term: highest(readings.map(({ status }) => status?.raftTerm)),
-    revision: highest(readings.map(({ status }) => status?.revision)),
+  const clusterWide = {
+    index: leaderIndex(perMember),
+    term: highest(perMember.map(({ status }) => status?.raftTerm)),
+    revision: highest(perMember.map(({ status }) => status?.revision)),
   }
-  const failed = failedLinks(cluster, reading.observed).filter((link) => !isNameProblem(link))
-  // A new connection has failed on these links. etcd's metric shows them as up for some more seconds.
-  const blocked = failed.filter(({ cause }) => cause !== 'no connection')
+  // A link is the connection from one member to the peer port of another. Leave out those where only the peer's name is
+  // wrong, as their open connections still work.
+  const downLinks = failedLinks(cluster, reading.observed).filter((link) => !isNameProblem(link))
+  // A link is blocked if a test connection from the host has failed too. It then counts as down, although etcd's metric
+  // shows it as up for some more seconds. With `no connection`, only the member itself does not connect.
+  const blocked = downLinks.filter(({ cause }) => cause !== 'no connection')
   const members = judged.map(({ member, verdict }) =>
-    memberStatus(reading, { member, verdict, ...whole }, links(reading, member, readings, blocked)),
+    memberStatus(reading, { member, verdict, ...clusterWide }, links(reading, member, perMember, blocked)),
   )
-  const clusterId = readings.map((member) => member.status?.clusterId).find((id) => id !== undefined)
-  const broken = brokenLinks(
+  const clusterId = perMember.map((member) => member.status?.clusterId).find((id) => id !== undefined)
+  // Leave out the hosts that are `apart`: their members form a separate cluster.
+  const reportedLinks = brokenLinks(
     members.filter(({ name }) => reached(reading.observed, name)?.apart === undefined),
     blocked,
   )
+  // Each section is the part of the status that another feature adds, such as backups.
   const parts = sections.map((section) => section.evaluate({ ...reading, clusterId }, reading.ofSections?.get(section)))
-  const logins = loginWarnings(reading)
+  const loginProblems = loginWarnings(reading)
   const warnings = [
-    ...logins,
+    ...loginProblems,
     ...reading.warnings,
-    ...(logins.length === 0 ? unreadAlarms(reading, members) : []),
+    ...(loginProblems.length === 0 ? unreadAlarms(reading, members) : []),
     ...parts.flatMap((part) => part.warnings ?? []),
   ]
+  // `reading.asked` is what one healthy member has answered about the whole cluster.
   const status = {
     v: 1 as const,
     type: 'status' as const,
@@ -59,30 +66,32 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     time: now.toISOString(),
     clusterId: clusterId ?? null,
     deployed: isDeployed(reading),
-    ...sidesStatus(reading),
-    quorum: quorumStatus(judged, [...broken, ...failed], reading.recordedVoters),
-    raftTerm: numberOrNull(whole.term),
-    revision: numberOrNull(whole.revision),
-    members: members.map((member) => withoutFutileRestart(member, broken)),
+    ...partitionsStatus(reading),
+    quorum: quorumStatus(judged, [...reportedLinks, ...downLinks], reading.recordedVoters),
+    raftTerm: numberOrNull(clusterWide.term),
+    revision: numberOrNull(clusterWide.revision),
+    members: members.map((member) => withoutFutileRestart(member, reportedLinks)),
     alarms:
       reading.asked?.alarms === undefined
         ? null
         : clusterAlarms(
             reading.asked.alarms,
             cluster,
-            readings.some(({ listKnown }) => listKnown) ? members : undefined,
+            perMember.some(({ listKnown }) => listKnown) ? members : undefined,
           ),
     ...(reading.integrity && { integrity: reading.integrity }),
-    brokenLinks: broken,
+    brokenLinks: reportedLinks,
     operation: operationStatus(reading),
-    drift: driftStatus(reading, logins),
+    drift: driftStatus(reading, loginProblems),
     ...(Object.assign({}, ...parts.map(({ json }) => json)) as SectionsJson),
     warnings: warnings.map(warningJson),
   }
   return { ...status, ...adviceOf(status, sections), exitCode: exitCodeFor(status, sections) }
 }
 
-/** If a member is not healthy, that already explains why there is no list. */
+/**
+ * Warns if the alarms could not be read although all members are healthy. An unhealthy member already explains that.
+ */
 function unreadAlarms({ asked }: StatusReading, members: readonly MemberStatus[]): StatusWarning[] {
   if (asked?.alarms !== undefined || members.some(({ health }) => health !== 'healthy')) return []
   const message = "etcd's alarms could not be read, so it is unknown whether the cluster accepts writes"
@@ -106,10 +115,10 @@ function warningJson(warning: StatusWarning): ClusterStatus['warnings'][number] 
   }
 }
 
-/** The keys of a section have only facts, such as a backup that is due. Its advice is in its lines. */
+/** Collects the suggested commands for `--json` from the sections' text lines, as their JSON keys hold only facts. */
 function adviceOf(status: Omit<ClusterStatus, 'exitCode'>, sections: readonly StatusSection[]): Suggesting {
-  const found = sections.flatMap((section) => section.lines(status, noColors)).flatMap(suggestionsIn)
-  const distinct = new Map(found.map(({ line, args }) => [line, [...args]]))
+  const sectionAdvice = sections.flatMap((section) => section.lines(status, noColors)).flatMap(suggestionsIn)
+  const distinct = new Map(sectionAdvice.map(({ line, args }) => [line, [...args]]))
   return distinct.size === 0 ? {} : { suggestions: [...distinct.values()] }
 }
 
@@ -117,9 +126,9 @@ function adviceOf(status: Omit<ClusterStatus, 'exitCode'>, sections: readonly St
 function isDeployed({ cluster, observed, recordedVoters = [] }: StatusReading): boolean {
   if (recordedVoters.some((name) => observed.hosts.get(name)?.kind === 'unreachable')) return true
   return reachedHosts(observed).some(
-    ([host, on]) =>
-      !hasForeignUnit(cluster, on) &&
-      (on.formed !== undefined || on.unit.loaded || hasMemberData(clusterOn(cluster, host), on)),
+    ([host, hostState]) =>
+      !hasForeignUnit(cluster, hostState) &&
+      (hostState.formed !== undefined || hostState.unit.loaded || hasMemberData(clusterOn(cluster, host), hostState)),
   )
 }
 
@@ -131,21 +140,27 @@ function isSetUpByHand(cluster: Cluster, { host }: MemberReading): boolean {
   return host !== undefined && hasForeignUnit(cluster, host)
 }
 
-function hasForeignUnit(cluster: Cluster, on: ReachedHost): boolean {
-  const unit = ownershipOf(cluster, on, 'unit')
-  return on.formed === undefined && unit.kind === 'foreign' && unit.cluster === undefined
+/** Whether the host has a unit that etcd-deploy did not write for any cluster, and no bootstrap marker (`formed`). */
+function hasForeignUnit(cluster: Cluster, hostState: ReachedHost): boolean {
+  const unit = ownershipOf(cluster, hostState, 'unit')
+  return hostState.formed === undefined && unit.kind === 'foreign' && unit.cluster === undefined
 }
 
-const byHand: Judged = { health: 'stopped', trouble: 'etcd-deploy did not set up the etcd on this host', next: [] }
+const setUpByHandVerdict: HealthVerdict = {
+  health: 'stopped',
+  trouble: 'etcd-deploy did not set up the etcd on this host',
+  next: [],
+}
 
-interface Whole {
+/** The raft index of the leader, and the highest term of all members. */
+interface ClusterRaft {
   index: bigint | undefined
   term: bigint | undefined
 }
 
 function memberStatus(
   reading: StatusReading,
-  { member, verdict, index, term }: Whole & { member: MemberReading; verdict: Judged },
+  { member, verdict, index, term }: ClusterRaft & { member: MemberReading; verdict: HealthVerdict },
   peerLinks: Pick<MemberStatus, 'links' | 'linksNotSeen'>,
 ): MemberStatus {
   const { cluster, now } = reading
@@ -175,12 +190,12 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
 }
 
 /**
- * Counts the voters in the member list. If the list is unknown, it counts the members in `pki/` or the nodes that are
- * not known to be learners.
+ * Counts the voters in etcd's member list. If that is unknown, the voters are the nodes that are not known to be
+ * learners, and the `recorded` members, which the databases or `pki/` list.
  */
 function quorumStatus(
-  judged: readonly { member: MemberReading; verdict: Judged }[],
-  cut: readonly Pick<BrokenLink, 'from' | 'to'>[],
+  judged: readonly { member: MemberReading; verdict: HealthVerdict }[],
+  downLinks: readonly Pick<BrokenLink, 'from' | 'to'>[],
   recorded: readonly string[] = [],
 ): QuorumStatus {
   const voting = judged.filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
@@ -188,9 +203,10 @@ function quorumStatus(
   )
   const shown = voting.map(({ member, verdict }): Voter => ({
     name: member.name,
-    health: votes(verdict) ? 'healthy' : 'unknown',
-    cutFrom: cut.filter(({ from }) => from === member.name).map(({ to }) => to),
+    health: countsForQuorum(verdict) ? 'healthy' : 'unknown',
+    cutFrom: downLinks.filter(({ from }) => from === member.name).map(({ to }) => to),
   }))
+  // Recorded voters that have no row in the status still count for the quorum.
   const leftOut = recorded.filter((name) => !judged.some(({ member }) => member.name === name))
   const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
   const critical = neededForLinks(voters)
@@ -205,20 +221,28 @@ function quorumStatus(
   }
 }
 
-/** A voter whose data was deleted still votes, but it may end by itself at any time, and cannot start again. */
-function withoutDeleted(survives: number, voting: readonly { member: MemberReading; verdict: Judged }[]): number {
-  const deleted = voting.filter(({ member, verdict }) => member.hasDeletedData && votes(verdict)).length
+/**
+ * Lowers the number of tolerated failures by the voters whose data was deleted. They still vote, but may exit at any
+ * time, and cannot start again.
+ */
+function withoutDeleted(
+  survives: number,
+  voting: readonly { member: MemberReading; verdict: HealthVerdict }[],
+): number {
+  const deleted = voting.filter(({ member, verdict }) => member.hasDeletedData && countsForQuorum(verdict)).length
+  // A negative number means that quorum is lost already, so deleted data alone never lowers it below 0.
   return Math.max(survives - deleted, Math.min(survives, 0))
 }
 
-function driftStatus({ drift, operation }: StatusReading, logins: readonly unknown[]): DriftStatus {
-  if (logins.length > 0 && drift.kind === 'seen')
+function driftStatus({ drift, operation }: StatusReading, loginProblems: readonly unknown[]): DriftStatus {
+  if (loginProblems.length > 0 && drift.kind === 'seen')
     return { notSeen: 'etcd-deploy cannot log in', changes: [], refused: [] }
   if (drift.kind === 'not-seen') return { notSeen: drift.why, changes: [], refused: [] }
   const changes = drift.changes.map(({ takesDown, host, what, why }) => {
     return { host, what, why, restarts: takesDown !== undefined }
   })
-  // A restore renames the data itself, and the advice for missing data would cancel it.
+  // During a restore, hide the refusals: it renames the data itself, and following the advice for missing data would
+  // cancel it.
   if (isRestore(operation)) return { notSeen: null, changes, refused: [] }
   const refused = drift.refused.map(({ code, host, message, next }) => ({ code, host: host ?? null, message, next }))
   return { notSeen: null, changes, refused }
@@ -233,7 +257,10 @@ function numberOrNull(value: bigint | undefined): number | null {
   return value === undefined ? null : Number(value)
 }
 
-/** Returns 1 if something is broken, and 4 if it only needs attention, such as drift or an unfinished operation. */
+/**
+ * Returns 1 if something is broken, and 4 if it only needs attention, such as an unfinished operation or drift (the
+ * hosts differ from the inventory).
+ */
 export function exitCodeFor(
   status: Omit<ClusterStatus, 'exitCode'>,
   sections: readonly StatusSection[],
@@ -290,6 +317,7 @@ function upSeconds({ host, metrics }: MemberReading, now: Date): number | null {
   return Math.max(0, Math.round((now.getTime() - metrics.startedAtMs) / 1000))
 }
 
+/** The quota in the environment of the running process. Null if it is unknown or unlimited. */
 function runningQuota(environment: Readonly<Record<string, string>> | undefined): number | null {
   const quota = environment && quotaOf(environment['ETCD_QUOTA_BACKEND_BYTES'])
   return quota === undefined || quota === Infinity ? null : quota

@@ -3,43 +3,48 @@ import { basename } from 'node:path/posix'
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { isLeaderless } from '#observe/members.ts'
-import { apartText } from '#observe/sides.ts'
+import { apartText } from '#observe/partitions.ts'
 import { countText } from '#ui/units.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { Health } from './model.ts'
 
-export interface Judged {
+/** The health of one member, with the reason (`trouble`) and the advice (`next`) that `status` prints. */
+export interface HealthVerdict {
   health: Health
   trouble: string | null
   next: readonly string[]
 }
 
 /** Decides whether a member is healthy, and why not. If its host is unreachable, also returns what to do. */
-export function judge(member: MemberReading): Judged {
+export function judgeHealth(member: MemberReading): HealthVerdict {
+  // `ifLost` has the commands for the case that the host or its data is lost for good.
   const { hostError, ifLost } = member
   return { next: [...(hostError instanceof DeployError ? hostError.next : []), ...ifLost], ...verdict(member) }
 }
 
 function verdict(member: MemberReading): Verdict {
+  // `apart`: the member belongs to a separate cluster, as after a repair with etcd's own tools.
   if (member.host?.apart !== undefined)
     return { health: member.host.process === undefined ? 'stopped' : 'unhealthy', trouble: apartText, next: [] }
   const alarm = member.alarms?.[0]
   if (serves(member)) {
     if (alarm !== undefined) return { health: 'alarm', trouble: `alarm ${alarm}` }
     if (member.host !== undefined) return { health: 'healthy', trouble: null }
+    // Its host could not be read, but the member has answered a request from another host (`elsewhere.through`).
     const why = member.node === undefined ? 'it is not in the inventory' : hostTrouble(member)
     return { health: 'healthy', trouble: `${why}; its client port answers ${member.elsewhere?.through ?? ''}` }
   }
+  // `entry` is the member's entry in etcd's member list, and `listKnown` says whether that list could be read.
   if (member.listKnown && member.entry === undefined)
     return { health: 'absent', trouble: 'it is not a member of the cluster' }
   if (member.isNoMemberYet) {
-    const also = member.host === undefined ? `; ${hostTrouble(member)}` : ''
-    return { health: 'absent', trouble: `it is no member yet${also}` }
+    const hostNote = member.host === undefined ? `; ${hostTrouble(member)}` : ''
+    return { health: 'absent', trouble: `it is no member yet${hostNote}` }
   }
   if (member.host === undefined) return { health: 'unreachable', trouble: hostTrouble(member) }
   const judged = judgeHost(member.host, member)
   const { diagnosis } = member
-  // The journal of a member that was stopped on purpose names no cause.
+  // `diagnosis` is the cause of a failure according to the journal. Ignore it if the member was stopped on purpose.
   if (diagnosis !== undefined && member.host.unit.active !== 'inactive')
     return { ...judged, trouble: diagnosis.reason, next: [diagnosis.next] }
   return judged.health === 'unhealthy' && member.hasQuorum
@@ -47,26 +52,28 @@ function verdict(member: MemberReading): Verdict {
     : judged
 }
 
-type Verdict = Omit<Judged, 'next'> & Partial<Pick<Judged, 'next'>>
+type Verdict = Omit<HealthVerdict, 'next'> & Partial<Pick<HealthVerdict, 'next'>>
 
-/** Returns true if the member counts for the quorum. */
-export function votes({ health }: Pick<Judged, 'health'>): boolean {
+/** A member with an alarm still votes, so it counts for the quorum. */
+export function countsForQuorum({ health }: Pick<HealthVerdict, 'health'>): boolean {
   return health === 'healthy' || health === 'alarm'
 }
 
 function serves({ host, elsewhere, status, clusterAlarmed, entry }: MemberReading): boolean {
   if (host?.etcd?.healthy === true || elsewhere?.healthy === true) return true
-  // A learner rejects the read of `endpoint health`, and an alarm fails it on all members. Then a known leader is
-  // sufficient.
+  // `endpoint health` always fails on a learner, and on all members during an alarm. In these cases a member counts as
+  // serving if it knows a leader.
   const isLearner = status?.isLearner === true || entry?.isLearner === true
   return (clusterAlarmed || isLearner) && status?.leader !== undefined
 }
 
+/** Explains from its systemd unit and its process why a member on a reachable host does not serve. */
 function judgeHost(
   host: NonNullable<MemberReading['host']>,
-  { status, startLine, needsRenewal }: MemberReading,
+  { status, startLine: startCommand, needsRenewal }: MemberReading,
 ): Verdict {
   const { unit, process, etcd, formerUnit, found } = host
+  // `found`: another tool has set up this member, so the state of our unit says nothing about it.
   if (found !== undefined) return { health: 'unhealthy', trouble: mainLine(etcd?.trouble ?? '') }
   const restarts = unit.restarts > 0 ? `, restarted ${countText(unit.restarts, 'time')}` : ''
   // After an edit of `service.name`, the member may still run under its old service name.
@@ -81,27 +88,28 @@ function judgeHost(
       trouble: `its unit is masked, so that it cannot start; ${suggest`up`} removes the mask`,
     }
   if (!unit.loaded) {
-    const mayBeFound = host.formed === undefined && host.dataEntries.includes('member')
+    // The host has etcd's data, but not the marker that etcd-deploy writes after a bootstrap.
+    const mayBeOfOtherTool = host.formed === undefined && host.dataEntries.includes('member')
     const next = ['if another tool has set it up, start it with that tool']
-    return { health: 'stopped', trouble: 'etcd is not installed on this host', ...(mayBeFound && { next }) }
+    return { health: 'stopped', trouble: 'etcd is not installed on this host', ...(mayBeOfOtherTool && { next }) }
   }
   if (unit.active === 'activating' && unit.sub === 'auto-restart')
     return { health: 'stopped', trouble: `it keeps crashing after its start (${unit.result})${restarts}` }
   if (unit.active === 'activating' && unit.sub === 'start-pre')
     return { health: 'starting', trouble: 'its service still runs the commands before etcd (ExecStartPre)' }
   if (unit.active === 'activating') return { health: 'starting', trouble: 'it is waiting for its peers' }
-  if (process === undefined && needsRenewal && startLine !== undefined)
+  if (process === undefined && needsRenewal && startCommand !== undefined)
     return {
       health: 'stopped',
       trouble: 'it does not run, and certificates have expired',
-      next: [`renew them: ${startLine}`],
+      next: [`renew them: ${startCommand}`],
     }
   if (process === undefined) {
     const result = unit.result === '' || unit.result === 'success' ? '' : `: ${unit.result}`
-    const next = unit.active === 'failed' || startLine === undefined ? '' : `; start it with: ${startLine}`
+    const startHint = unit.active === 'failed' || startCommand === undefined ? '' : `; start it with: ${startCommand}`
     return {
       health: 'stopped',
-      trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${next}`,
+      trouble: `${unit.active === 'failed' ? 'it has failed' : 'it does not run'}${result}${restarts}${startHint}`,
     }
   }
   if (status === undefined ? isLeaderless(host) : status.leader === undefined)
@@ -119,6 +127,6 @@ function hostTrouble({ node, hostError }: MemberReading): string {
 /** Extracts the relevant line from the output of etcdctl. */
 function mainLine(trouble: string): string {
   const lines = trouble.split('\n').filter((line) => line.trim() !== '')
-  const verdict = lines.map((line) => /is unhealthy: (.*)$/.exec(line)?.[1]).find((text) => text !== undefined)
-  return verdict ?? lines.at(-1)?.replace(/^Error: +/, '') ?? 'it does not answer'
+  const reason = lines.map((line) => /is unhealthy: (.*)$/.exec(line)?.[1]).find((text) => text !== undefined)
+  return reason ?? lines.at(-1)?.replace(/^Error: +/, '') ?? 'it does not answer'
 }

@@ -24,11 +24,17 @@ export async function historyWarnings(
   ]
 }
 
+const dayMs = 86_400_000
+const manyOldRevisions = 10_000
+
 type History = Pick<MemberMetrics, 'history' | 'dbSizeInUseBytes' | 'quotaBytes'>
 
 /** Whether a member keeps many old revisions, or large ones, and has seen no compaction for a day. */
 export function historyGrows({ history, dbSizeInUseBytes = 0, quotaBytes = 0 }: History, nowMs: number): boolean {
-  if (history === undefined || nowMs - history.compactedAtMs < 86_400_000) return false
-  const old = history.revisions - history.keys
-  return old >= 10_000 || (old > history.keys && quotaBytes > 0 && dbSizeInUseBytes > quotaBytes / 4)
+  if (history === undefined || nowMs - history.compactedAtMs < dayMs) return false
+  const oldRevisions = history.revisions - history.keys
+  return (
+    oldRevisions >= manyOldRevisions ||
+    (oldRevisions > history.keys && quotaBytes > 0 && dbSizeInUseBytes > quotaBytes / 4)
+  )
 }

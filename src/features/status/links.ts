@@ -2,14 +2,15 @@ import { suggest } from '#base/suggest.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { FailedLink } from '#observe/network/failed-links.ts'
 import { isConnectedTo } from '#observe/network/peer-connections.ts'
-import { apartText } from '#observe/sides.ts'
+import { apartText } from '#observe/partitions.ts'
 import type { MemberReading } from './member-reading.ts'
 import type { BrokenLink, MemberStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
 
 /**
- * Returns the connections from a member to its peers. If one is down, the peer may still be able to connect to the
- * member. Then both are healthy in etcd.
+ * Returns a member's links: its connections to the peer ports of the others. If one is down, the peer may still be able
+ * to connect to the member. Then both are healthy in etcd. `blocked` has the links on which a test connection has
+ * failed.
  */
 export function links(
   { cluster, rejected = [] }: Pick<StatusReading, 'cluster' | 'rejected'>,
@@ -18,6 +19,7 @@ export function links(
   blocked: readonly Link[],
 ): Pick<MemberStatus, 'links' | 'linksNotSeen'> {
   const { metrics, status } = member
+  // `apart`: the member belongs to a separate cluster, as after a repair with etcd's own tools.
   if (member.host?.apart !== undefined) return { links: null, linksNotSeen: apartText }
   if (metrics === undefined) return { links: null, linksNotSeen: member.metricsNotSeen }
   // The metric is missing in old versions, but also if all connections fail. Only the version distinguishes the two
@@ -28,8 +30,9 @@ export function links(
       linksNotSeen: status ? `etcd ${status.version} has no metric for them` : 'it does not answer',
     }
   const others = all.filter(({ entry }) => entry !== undefined && entry.id !== member.entry?.id)
-  // After a short break, etcd counts a peer as inactive until it connects to it again, although the other connections
-  // work. But a peer may take 10 s to reject a connection, which then looks like a working one.
+  // After a short break, etcd's metric counts a peer as inactive until etcd connects to it again, although the other
+  // connections work. So an open TCP connection counts too, unless peers reject this member: a rejection may take 10 s,
+  // during which the connection looks like a working one.
   const isRejected = rejected.some((each) => each.member === member.name)
   const up = ({ entry, name }: MemberReading): boolean =>
     !blocked.some(({ from, to }) => from === member.name && to === name) &&
@@ -49,26 +52,35 @@ export function isNameProblem({ cause }: FailedLink): boolean {
 
 type Link = Pick<BrokenLink, 'from' | 'to'>
 
-/** A blocked link counts also if the metrics of its member could not be read. */
+/**
+ * The broken links between running members. If a member's metrics could not be read, its failed connection tests count.
+ */
 export function brokenLinks(
   members: readonly Pick<MemberStatus, 'name' | 'links' | 'health'>[],
   blocked: readonly Link[],
 ): BrokenLink[] {
-  const running = new Map(members.filter(({ health }) => runs.has(health)).map((member) => [member.name, member]))
-  return [...running.values()].flatMap(({ name, links: own }) =>
-    (own ?? blocked.filter(({ from }) => from === name).map(({ to }) => ({ to, up: false }))).flatMap(({ to, up }) => {
-      const other = running.get(to)
-      if (up || other === undefined) return []
-      return [{ from: name, to, otherWay: other.links?.find((link) => link.to === name)?.up ?? null }]
-    }),
+  const running = new Map(
+    members.filter(({ health }) => runningHealths.has(health)).map((member) => [member.name, member]),
+  )
+  return [...running.values()].flatMap(({ name, links: reportedLinks }) =>
+    (reportedLinks ?? blocked.filter(({ from }) => from === name).map(({ to }) => ({ to, up: false }))).flatMap(
+      ({ to, up }) => {
+        const other = running.get(to)
+        if (up || other === undefined) return []
+        return [{ from: name, to, otherWay: other.links?.find((link) => link.to === name)?.up ?? null }]
+      },
+    ),
   )
 }
 
-/** A member that does not reach the leader recovers by itself once the link works, and not by a restart. */
+/**
+ * Drops the advice to restart a member whose link to a peer is down in both directions. It recovers by itself once the
+ * link works, and a restart does not help.
+ */
 export function withoutFutileRestart(member: MemberStatus, broken: readonly BrokenLink[]): MemberStatus {
   const isCut = broken.some(({ from, otherWay }) => from === member.name && otherWay === false)
   const restart = suggest`restart --on ${member.name}`
   return isCut ? { ...member, next: member.next.filter((line) => line !== restart) } : member
 }
 
-const runs: ReadonlySet<MemberStatus['health']> = new Set(['healthy', 'alarm', 'unhealthy'])
+const runningHealths: ReadonlySet<MemberStatus['health']> = new Set(['healthy', 'alarm', 'unhealthy'])

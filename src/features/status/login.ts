@@ -1,13 +1,16 @@
 import { warningOf } from '#base/errors.ts'
 import { lacksLogin } from '#observe/login.ts'
 import { reachedHosts } from '#observe/state.ts'
-import { authProblems } from '#preflight/etcd-auth.ts'
+import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
 import type { StatusReading } from './reading.ts'
 
-/** Members that accept no login are healthy, but cannot be managed. Before an adoption, that is to be expected. */
+/**
+ * Warns of members that accept none of our logins: they are healthy, but cannot be managed. For a member that another
+ * tool has set up (`found`), that is expected, and only a note.
+ */
 export function loginWarnings({ cluster, observed }: StatusReading): StatusReading['warnings'] {
-  const refusing = reachedHosts(observed).filter(([, on]) => lacksLogin(on))
+  const refusing = reachedHosts(observed).filter(([, hostState]) => lacksLogin(hostState))
   if (refusing.length === 0) return []
-  const severity = refusing.some(([, on]) => on.found === undefined) ? 'error' : 'note'
-  return authProblems(cluster, observed).map(({ error }) => ({ ...warningOf(error), severity }))
+  const severity = refusing.some(([, hostState]) => hostState.found === undefined) ? 'error' : 'note'
+  return etcdAuthProblems(cluster, observed).map(({ error }) => ({ ...warningOf(error), severity }))
 }

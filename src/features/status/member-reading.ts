@@ -1,4 +1,4 @@
-import { diagnose, type Diagnosis } from '#deployed/service/diagnosis.ts'
+import { diagnoseFailedStart, type Diagnosis } from '#deployed/service/diagnosis.ts'
 import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { MemberMetrics } from '#etcd/metrics.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
@@ -8,28 +8,35 @@ import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { MemberMatch } from '#observe/match-members.ts'
 import { hasLostData } from '#observe/member-state.ts'
-import { hasQuorum, isHealthy, matchedMembers, memberHost, memberOfNode, nameOf } from '#observe/members.ts'
+import { hasQuorum, isHealthy, matchedMembers, memberHost, memberOfNode, voterName } from '#observe/members.ts'
 import { reachedHosts, type ObservedHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { replacement } from '#preflight/data/replacement.ts'
-import { waysWithout } from '#preflight/lost-host.ts'
+import { lostDataRepairText } from '#preflight/data/replacement.ts'
+import { unreachableHostAdvice } from '#preflight/lost-host.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
 import { typedOperation } from '#preflight/typed-operation.ts'
 import type { StatusReading } from './reading.ts'
 
+/**
+ * All that `status` has read about one row of its table: a node of the inventory, a member of etcd, or usually both.
+ */
 export interface MemberReading {
   name: string
   node: Node | undefined
   /** Its entry in the member list. Undefined if it has none, or if the list is unknown. */
   entry: MemberEntry | undefined
+  /** Whether etcd's member list could be read. */
   listKnown: boolean
-  /** The list is unknown, and `pki/` does not record this node. */
+  /** The node seems not to have joined yet: etcd's list is unknown, and the members recorded in `pki/` lack it. */
   isNoMemberYet: boolean
+  /** What was read on its host. Undefined if that is unreachable, or not in the inventory. */
   host: ReachedHost | undefined
+  /** Its process still runs, but its data was deleted. */
   hasDeletedData: boolean
-  /** So many members are healthy that this one can be restarted or replaced. */
+  /** Enough members are healthy for this one to be restarted or replaced. */
   hasQuorum: boolean
   /** The cause of its failure according to its journal. */
   diagnosis: Diagnosis | undefined
+  /** Why its host could not be read. */
   hostError: Error | undefined
   /** The command that starts it, if it is stopped and any command can. */
   startLine: string | undefined
@@ -39,8 +46,9 @@ export interface MemberReading {
   ifLost: readonly string[]
   status: EndpointStatus | undefined
   metrics: MemberMetrics | undefined
+  /** The reason to show if `metrics` is undefined. */
   metricsNotSeen: string
-  /** The answer to another member, if its own host is unreachable. */
+  /** If its own host is unreachable: what it answered when another member, `through`, asked it. */
   elsewhere: { healthy: boolean; through: string } | undefined
   /** Undefined if the alarms are unknown. */
   alarms: ('NOSPACE' | 'CORRUPT' | 'unknown')[] | undefined
@@ -53,23 +61,29 @@ export function memberReadings(reading: StatusReading): MemberReading[] {
   const { cluster, observed, operation } = reading
   const start = startAdvice(cluster, observed, operation)
   const matches = matchedMembers(cluster, observed)
-  const taken = new Set<string>()
+  const assignedIds = new Set<string>()
   const ofNodes = cluster.nodes.map((node) => {
-    const entry = memberOfNode(cluster, node.name, observed) ?? likely(node, matches ?? [], taken)
-    if (entry !== undefined) taken.add(entry.id)
+    const entry = memberOfNode(cluster, node.name, observed) ?? likelyMember(node, matches ?? [], assignedIds)
+    if (entry !== undefined) assignedIds.add(entry.id)
     return { name: node.name, node, entry }
   })
   const others = (matches ?? [])
-    .filter(({ member }) => !taken.has(member.id))
-    .map(({ member: entry }) => ({ name: nameOf(cluster, observed, entry), node: undefined, entry }))
+    .filter(({ member }) => !assignedIds.has(member.id))
+    .map(({ member: entry }) => ({ name: voterName(cluster, observed, entry), node: undefined, entry }))
   const listKnown = matches !== undefined
   return [...ofNodes, ...others].map((member) => memberReading(reading, start, { ...member, listKnown }))
 }
 
-/** If the inventory confuses members, the row of a node shows the member with its name. */
-function likely(node: Node, matches: readonly MemberMatch[], taken: ReadonlySet<string>): MemberEntry | undefined {
-  const found = matches.filter((match) => match.kind === 'conflicting' && match.nodes.includes(node))
-  const free = found.map(({ member }) => member).filter(({ id }) => !taken.has(id))
+/**
+ * Chooses a member for a node's row if the inventory matches members ambiguously. It prefers one with the node's name.
+ */
+function likelyMember(
+  node: Node,
+  matches: readonly MemberMatch[],
+  assignedIds: ReadonlySet<string>,
+): MemberEntry | undefined {
+  const conflicts = matches.filter((match) => match.kind === 'conflicting' && match.nodes.includes(node))
+  const free = conflicts.map(({ member }) => member).filter(({ id }) => !assignedIds.has(id))
   return free.find(({ name }) => name === node.name) ?? free[0]
 }
 
@@ -78,7 +92,7 @@ export function urlsToAsk(cluster: Cluster, observed: ObservedState): string[] {
   const matches = matchedMembers(cluster, observed) ?? []
   return matches.flatMap((match) => {
     const { member } = match
-    if (memberHost(cluster, nameOf(cluster, observed, member), observed) !== undefined) return []
+    if (memberHost(cluster, voterName(cluster, observed, member), observed) !== undefined) return []
     return member.clientUrls[0] ?? (match.kind === 'matched' ? clientUrls(cluster, match.node)[0] : undefined) ?? []
   })
 }
@@ -88,53 +102,63 @@ function memberReading(
   start: ReturnType<typeof startAdvice>,
   member: Pick<MemberReading, 'name' | 'node' | 'entry' | 'listKnown'>,
 ): MemberReading {
+  // `wire` is what the members' ports have answered. `asked` is what one healthy member has reported about the alarms
+  // and about the members on unreachable hosts.
   const { cluster, observed, wire, asked, journals, recordedVoters } = reading
-  const found = member.node === undefined ? undefined : observedHost(cluster, member.node, observed)
-  const host = found?.kind === 'reached' ? found : undefined
-  const answer = member.entry?.clientUrls.map((url) => asked?.others.get(url)).find((each) => each !== undefined)
-  const status = host?.etcd?.status ?? answer?.status
-  const onWire = wire.get(member.name)?.metrics
+  const hostState = member.node === undefined ? undefined : observedHost(cluster, member.node, observed)
+  const host = hostState?.kind === 'reached' ? hostState : undefined
+  const indirectAnswer = member.entry?.clientUrls
+    .map((url) => asked?.others.get(url))
+    .find((each) => each !== undefined)
+  const status = host?.etcd?.status ?? indirectAnswer?.status
+  const metricsReading = wire.get(member.name)?.metrics
   const id = member.entry?.id ?? status?.memberId
   const canBeReplaced = hasQuorum(cluster, observed)
-  // A healthy member proves a quorum, also if the hosts of the other voters cannot be read.
-  const isUncertain = !canBeReplaced && reachedHosts(observed).some(([, on]) => isHealthy(on))
+  // Too few voters may seem healthy only because their hosts are unreachable. If one member is healthy, a quorum does
+  // exist, so leave open whether this member can be replaced.
+  const isUncertain = !canBeReplaced && reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))
   return {
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
     host,
     hasDeletedData: host !== undefined && runsOnDeletedData(clusterOn(cluster, member.name), host),
-    diagnosis: diagnose(journals?.get(member.name) ?? '', {
+    diagnosis: diagnoseFailedStart(journals?.get(member.name) ?? '', {
       name: member.name,
       canBeReplaced: isUncertain ? undefined : canBeReplaced,
     }),
     hasQuorum: canBeReplaced,
-    hostError: found?.kind === 'unreachable' ? found.error : undefined,
+    hostError: hostState?.kind === 'unreachable' ? hostState.error : undefined,
     startLine: start.names.includes(member.name) ? start.line : undefined,
     needsRenewal: start.renews === true,
     ifLost: canBeReplaced ? repairsIfLost(reading, member.name) : [],
     status,
-    metrics: onWire?.kind === 'read' ? onWire.metrics : undefined,
-    metricsNotSeen: onWire?.kind === 'not-seen' ? onWire.why : 'its metrics were not read',
+    metrics: metricsReading?.kind === 'read' ? metricsReading.metrics : undefined,
+    metricsNotSeen: metricsReading?.kind === 'not-seen' ? metricsReading.why : 'its metrics were not read',
     elsewhere:
-      host !== undefined || answer === undefined
+      host !== undefined || indirectAnswer === undefined
         ? undefined
-        : { healthy: answer.healthy, through: asked?.through ?? '' },
+        : { healthy: indirectAnswer.healthy, through: asked?.through ?? '' },
     alarms: asked?.alarms?.filter(({ memberId }) => memberId === id).map(({ kind }) => kind),
     clusterAlarmed: (asked?.alarms?.length ?? 0) > 0,
   }
 }
 
-/** The drift names the repair of lost data, except beside members that are not adopted, and for a joining one. */
+/**
+ * The advice for the case that a member's host or data is lost. `status` also prints why `up` would refuse to run
+ * (`drift.refused`), and for lost data that refusal names the repair. So this names it only if there is no such
+ * refusal: for a joining member, and while members that another tool has set up (`found`) are not taken over yet.
+ */
 function repairsIfLost({ cluster, observed, drift, operation }: StatusReading, name: string): string[] {
-  // A restore admits no repair, also if only the controller still has its record.
+  // No repair is allowed during a restore, even if only the controller still has its record.
   if (operation !== undefined && typedOperation(operation).name === 'restore') return []
-  const isNamed =
+  const isRepairShownElsewhere =
     drift.kind === 'seen' ? drift.refused.length > 0 : cluster.nodes.every(({ found }) => found === undefined)
-  if (isNamed || !hasLostData(cluster, name, observed)) return waysWithout(cluster, name, observed)
-  return [`if its data is lost: ${replacement(cluster, name, observed)}`]
+  if (isRepairShownElsewhere || !hasLostData(cluster, name, observed))
+    return unreachableHostAdvice(cluster, name, observed)
+  return [`if its data is lost: ${lostDataRepairText(cluster, name, observed)}`]
 }
 
-/** Ignores the answer of a host if it comes from another member, which would otherwise count twice. */
+/** Treats a host as unreachable if SSH has led to another node's member, which would otherwise count twice. */
 function observedHost(cluster: Cluster, { name }: Node, observed: ObservedState): ObservedHost | undefined {
   const [problem] = targetProblems(cluster, observed, new Set([name]))
   return problem === undefined ? observed.hosts.get(name) : { kind: 'unreachable', error: problem.error }

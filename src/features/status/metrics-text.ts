@@ -1,4 +1,4 @@
-import { unixSeconds, type Metric, type Sample, type StatusSection } from '#session/status-section.ts'
+import { unixSeconds, type Metric, type MetricSample, type StatusSection } from '#session/status-section.ts'
 import type { ClusterStatus } from './model.ts'
 
 /** Formats the facts that etcd's metrics lack as Prometheus text. A value that could not be read gets no line. */
@@ -10,7 +10,8 @@ export function metricsText(clusters: readonly ClusterStatus[], sections: readon
           ([labels, value]) => [labelsText({ etcd_cluster: status.cluster, ...labels }), value] as const,
         ),
       )
-      // Prometheus rejects a series that occurs twice. Of two certificates, the one that expires first stays.
+      // Prometheus rejects a series that occurs twice. The map keeps the last value, which this order makes the lowest:
+      // of two certificates, the one that expires first.
       const distinct = new Map(lines.toSorted(([one, a], [other, b]) => one.localeCompare(other) || b - a))
       if (distinct.size === 0) return []
       const values = [...distinct].map(([labels, value]) => `${name}{${labels}} ${value}\n`)
@@ -48,13 +49,13 @@ function expiryMetric(sections: readonly StatusSection[]): Metric<ClusterStatus>
       [
         ...status.members.flatMap(({ name, certificates }) => certificates.map((each) => ({ ...each, host: name }))),
         ...sections.flatMap((section) => section.expiries?.(status) ?? []),
-      ].flatMap(({ host, use, notAfter }): Sample[] =>
+      ].flatMap(({ host, use, notAfter }): MetricSample[] =>
         notAfter === null ? [] : [[{ member: host, use }, unixSeconds(notAfter)]],
       ),
   }
 }
 
-function labelsText(labels: Sample[0]): string {
+function labelsText(labels: MetricSample[0]): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}="${value.replaceAll(/["\\]/g, '\\$&').replaceAll('\n', '\\n')}"`)
     .join(',')

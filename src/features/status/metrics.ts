@@ -9,7 +9,10 @@ import { readStatus } from './read.ts'
 import { loadSections, readMachines } from './sections.ts'
 import type { ClusterAnswer } from './text/clusters-text.ts'
 
-/** Succeeds even for a broken cluster. Otherwise `… > new && mv new etcd.prom` would drop the metrics that matter. */
+/**
+ * Prints the status for Prometheus. It succeeds even for a broken cluster, as `… > new && mv new etcd.prom` would
+ * otherwise drop the metrics that matter.
+ */
 export function statusMetrics(options: CommonOptions): Promise<ExitCode> {
   const silentUnlessChanging = options.verbose !== true
   return withSession({ command: 'status', stdout: 'answer', silentUnlessChanging }, options, async (session) => {
@@ -22,7 +25,7 @@ export function statusMetrics(options: CommonOptions): Promise<ExitCode> {
   })
 }
 
-/** A cluster that cannot be read does not hold back the metrics of the others. */
+/** Prints the metrics of the clusters that could be read, and the errors of the others. Fails only if none was read. */
 export async function printMetricsOfSeveral(answers: readonly ClusterAnswer[]): Promise<ExitCode> {
   for (const answer of answers)
     if ('error' in answer) process.stderr.write(`${cleanLine(`${answer.inventory}: ${answer.error.message}`)}\n`)

@@ -27,7 +27,7 @@ export interface ClusterStatus extends SectionsJson, Suggesting {
   clusterId: string | null
   /** True if a host has files of this cluster, or if `pki/` records a member whose host could not be read. */
   deployed: boolean
-  /** Present if the hosts form several clusters. The other keys describe the first one. */
+  /** Present if the hosts have split into several clusters. The other keys describe the first one. */
   sides?: { hosts: string[]; clusterId: string; revision: number | null; takesWrites: boolean }[]
   quorum: QuorumStatus
   /** The highest raft term and revision of all members. */
@@ -63,7 +63,7 @@ export interface ClusterStatus extends SectionsJson, Suggesting {
   exitCode: 0 | 1 | 4
 }
 
-/** The keys that the sections of features add. */
+/** The keys of `ClusterStatus` that features such as backups or authentication add. */
 export interface SectionsJson {
   certificatesDue: CertificateDue[]
   /** Certificates that wait for a person to sign them. Absent if there are none or this controller has no `pki/`. */
@@ -84,7 +84,10 @@ export interface SectionsJson {
   auth?: AuthStatus
   /** The protections that the inventory turns off, such as TLS or compaction. Absent if there are none. */
   turnedOff?: string[]
-  /** The runs of `maintain`. Absent if the hosts know of none, unless a signer decides the lifetimes. */
+  /**
+   * The runs of the scheduled command `maintain`. Absent if the hosts know of none, unless an external CA decides the
+   * lifetimes of the certificates.
+   */
   maintenance?: MaintenanceStatus
 }
 
@@ -112,7 +115,7 @@ export interface MemberStatus extends Suggesting {
   inInventory: boolean
   role: 'leader' | 'voter' | 'learner' | null
   health: Health
-  /** Why it is not healthy, or how its health was checked otherwise. */
+  /** Why it is not healthy, or a note if its health was not checked in the usual way. */
   trouble: string | null
   /** What to do if its host is unreachable. */
   next: readonly string[]
@@ -126,6 +129,7 @@ export interface MemberStatus extends Suggesting {
   raft: { term: number; index: number; appliedIndex: number | null; lag: number | null } | null
   /** The connections from this member to the others. The opposite direction is in the `links` of the others. */
   links: { to: string; up: boolean }[] | null
+  /** Why `links` is unknown. */
   linksNotSeen: string | null
   upSeconds: number | null
   /** The certificates of its client port (`server`) and its peer port. Empty if TLS is off. */
@@ -145,6 +149,7 @@ export interface BrokenLink {
   otherWay: boolean | null
 }
 
+/** An operation is a change in several stages, such as an upgrade. It is recorded, so that it can be resumed. */
 export interface OperationStatus extends Suggesting {
   name: string
   finish: string
@@ -162,6 +167,7 @@ export interface OperationStatus extends Suggesting {
   runBy?: string
 }
 
+/** Drift is any difference between the hosts and the inventory. */
 export interface DriftStatus {
   /** Why drift is unknown. Null if it is known for all members with `hostReached`. */
   notSeen: string | null

@@ -9,7 +9,7 @@ export function operationStatus(reading: StatusReading): OperationStatus | null 
   const operation = unfinishedOperation(observed, local)
   if (operation === undefined) return null
   const { name, since, controller } = operation
-  const holders = reachedHosts(observed).filter(([, on]) => on.operation !== undefined)
+  const holders = reachedHosts(observed).filter(([, hostState]) => hostState.operation !== undefined)
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
   return {
     name,

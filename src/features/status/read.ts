@@ -20,25 +20,25 @@ import { isHealthy, isLeaderless } from '#observe/members.ts'
 import { readRejectedSources } from '#observe/network/rejected-sources.ts'
 import { observeWires } from '#observe/network/tls-endpoints.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
-import type { EndedMember } from '#pki/state.ts'
+import type { FormerMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkRevoked } from '#preflight/certificates/validity.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import {
-  EndedMemberWarning,
-  endedMembersOf,
-  endedWarning,
+  FormerMemberWarning,
+  formerMembersOutside,
+  formerMemberWarning,
   isOfPresentCluster,
   returnedNodes,
-} from '#preflight/members/ended.ts'
+} from '#preflight/members/former-members.ts'
 import { stalledRemoval, votersDuring } from '#preflight/members/stalled-removal.ts'
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
 import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
 import { checkAdmitted, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
-import { observeEnded } from '#session/forget-ended.ts'
+import { observeFormerMembers, type FormerMemberState } from '#session/forget-former-members.ts'
 import { liveRun } from '#session/live-run.ts'
 import type { KnownOperation } from '#session/operation/recorded.ts'
 import { isTooLateToAbort, knownOperation } from '#session/operation/registry.ts'
@@ -57,9 +57,11 @@ import { readEarly, readSections, type SectionReadings } from './sections.ts'
 import { readSlowDisks } from './slow-disks.ts'
 
 /**
- * Reads the hosts and the ports of all members in parallel, then asks one healthy member for cluster-wide data. It
- * changes nothing. With `reveal`, it also connects to the hosts of members of removed clusters, which may no longer be
- * in the inventory.
+ * Collects the facts for `status`, and changes nothing. Reads the hosts and the ports of all members in parallel, then
+ * asks one healthy member for cluster-wide data, and finds the drift: how the hosts differ from the inventory.
+ *
+ * Former members belong to a cluster that was removed or replaced, and may no longer be in the inventory. With
+ * `reveal`, which reads the secrets for logins, their hosts are read too.
  */
 export async function readStatus(
   session: ObserveContext & { state: StoredState; reveal?: RevealSecret },
@@ -67,68 +69,86 @@ export async function readStatus(
 ): Promise<StatusReading> {
   const { signal, reveal } = session
   const { default: playbook } = await import('../../../playbooks/up.ts')
-  const { pki, ofPki } = await readPki(session.state)
-  const ended = endedMembersOf(session.cluster, pki)
-  const [{ cluster, observed: first }, wire, operation, ofMachines, early] = await Promise.all([
+  const { pki, pkiWarnings } = await readPki(session.state)
+  const formerMembers = formerMembersOutside(session.cluster, pki)
+  // `wire` is what the members' ports answer, such as their metrics. `machineReadings` is about the machines of
+  // clients, and `early` is what other features can read without waiting for the observed state.
+  const [{ cluster, observed: firstObserved }, wire, localRecord, machineReadings, early] = await Promise.all([
     observeMembers({ ...session, testsLinks: true }),
     observeWires(session, wireCredentials(session.cluster, pki)),
     session.state.record.read(),
     readMachines(),
     readEarly(session),
   ])
-  // Returned hosts may have a leader of their own, beside which the present members would look outdated. They count as
-  // ended members.
-  const returned = returnedNodes(session.cluster, first, pki)
+  // Hosts of a removed cluster may have come back with a leader of their own, beside which the current members would
+  // look outdated. Read again without them; they are reported as former members.
+  const returned = returnedNodes(session.cluster, firstObserved, pki)
   const nodes = session.cluster.nodes.filter((node) => !returned.includes(node))
   if (returned.length > 0 && nodes.length > 0) {
     const connections = new Map([...session.connections].filter(([host]) => nodes.some(({ name }) => name === host)))
-    return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => ofMachines)
+    return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => machineReadings)
   }
   const context = { ...session, cluster }
-  const { unfinished, observed, provider, progress } = await duringOperation(context, first, { operation, pki })
+  const { unfinished, observed, provider, progress } = await duringOperation(context, firstObserved, {
+    operation: localRecord,
+    pki,
+  })
+  // A removal is stalled if the quorum was lost after the node left the inventory, but before etcd removed its member.
   const stalled = stalledRemoval(cluster, unfinished, observed)
-  const [asked, journals, rejected, ofHosts, endedStates, drift, live, known] = await Promise.all([
-    ask(context, observed, ended),
-    readJournals(context, observed),
-    readRejectedSources(context, observed, wire),
-    // The members of another tool have other logs than those that were read early.
-    readSections(context, pki, observed, cluster === session.cluster ? early : new Map()),
-    // In parallel with `ask`, because both may wait for the same unreachable hosts.
-    reveal === undefined
-      ? undefined
-      : observeEnded({ cluster, signal, reveal }, ended, (settings) => isOfPresentCluster(pki, settings)),
-    notConverted(observed) ??
-      // Other refusals would advise repairs that do not know the leaving member.
-      (stalled && { kind: 'seen' as const, changes: [], refused: [stalled.error] }) ??
-      observeDrift(
-        { provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target },
-        observed,
-      ),
-    unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
-    unfinished === undefined ? membersWithoutQuorum(context, observed) : undefined,
-  ])
-  // These operations change the members before their record in `pki/`.
+  const [asked, journals, rejected, hostReadings, formerMemberStates, drift, activeRun, storedMembers] =
+    await Promise.all([
+      askHealthyMember(context, observed, formerMembers),
+      readJournals(context, observed),
+      readRejectedSources(context, observed, wire),
+      // Discard the early readings if another tool runs some members (`cluster` then differs): they came from the wrong
+      // logs.
+      readSections(context, pki, observed, cluster === session.cluster ? early : new Map()),
+      // In parallel with `askHealthyMember`, because both may wait for the same unreachable hosts.
+      reveal === undefined
+        ? undefined
+        : observeFormerMembers({ cluster, signal, reveal }, formerMembers, (settings) =>
+            isOfPresentCluster(pki, settings),
+          ),
+      driftOfUnconverted(observed) ??
+        // If a removal is stalled, report only that. The advice of other refusals would ignore the leaving member.
+        (stalled && { kind: 'seen' as const, changes: [], refused: [stalled.error] }) ??
+        observeDrift(
+          { provider, stages: playbook.stages, hasPki: pki !== undefined, target: progress?.target },
+          observed,
+        ),
+      // Is another run still working on the operation? `status` holds no lock itself, so its own name as a holder is
+      // empty.
+      unfinished && liveRun({ ...session, fence: { dir: layoutOf(cluster).lockDir, holder: '' } }),
+      // Without quorum, get the member list from a single member, or from the newest database.
+      unfinished === undefined ? membersWithoutQuorum(context, observed) : undefined,
+    ])
+  // These operations update `pki/` only after they have changed the members, so its list of voters may be outdated.
   const changesMembers = operationNodes(unfinished).length > 0 || isRestore(unfinished)
   const voters = changesMembers
     ? votersDuring(cluster, stalled)
-    : recordedVoters(cluster, pki?.records.formed?.members, observed, known)
+    : recordedVoters(cluster, pki?.records.formed?.members, observed, storedMembers)
+  // The advice for a lost quorum suggests `recover`, so give it only if no unfinished operation forbids that command.
   const mayRecover = checkAdmitted({ command: 'recover' }, unfinished, { cluster, observed }).length === 0
-  const warnings = [
+  // Only the warnings of these checks are needed: refusals appear in the drift, and former members follow below.
+  const checkWarnings = [
     ...provider.check(observed),
     ...memberRemarks(cluster, observed),
-    ...unstartedProblems(cluster, observed, known),
+    ...unstartedProblems(cluster, observed, storedMembers),
     ...(mayRecover ? lostQuorumProblems(cluster, observed, voters) : []),
   ]
-    .filter(({ warning, error }) => warning === true && !(error instanceof EndedMemberWarning))
+    .filter(({ warning, error }) => warning === true && !(error instanceof FormerMemberWarning))
     .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))
     .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkDeletedData(cluster, observed))
-  const ofEnded = ended.flatMap((member) => endedWarnings(cluster, member, endedStates?.get(member), asked))
-  const local = hasEndedElsewhere(observed, operation) ? undefined : operation
+  const aboutFormerMembers = formerMembers.flatMap((member) =>
+    formerMemberWarnings(cluster, member, formerMemberStates?.get(member), asked),
+  )
+  // Ignore the local record of an operation that was finished from another machine.
+  const validLocalRecord = hasEndedElsewhere(observed, localRecord) ? undefined : localRecord
   const allWarnings = [
-    ...(ofPki.length > 0 ? ofPki : uncheckedDrift(drift)),
-    ...warnings.map(statusWarning),
+    ...(pkiWarnings.length > 0 ? pkiWarnings : uncheckedDrift(drift)),
+    ...checkWarnings.map(statusWarning),
     ...downgradeWarnings(cluster, observed, unfinished),
-    ...ofEnded,
+    ...aboutFormerMembers,
     ...peerNameWarnings(cluster, observed),
   ]
   return {
@@ -139,10 +159,10 @@ export async function readStatus(
     drift,
     journals,
     rejected,
-    ofSections: new Map([...ofMachines, ...ofHosts]),
-    operation: local,
+    ofSections: new Map([...machineReadings, ...hostReadings]),
+    operation: validLocalRecord,
     isTooLateToAbort: unfinished !== undefined && (await isTooLateToAbort(context, unfinished, observed)),
-    runBy: live?.holder,
+    runBy: activeRun?.holder,
     recordedVoters: voters,
     progress: progress?.text,
     warnings: [
@@ -158,12 +178,15 @@ function statusWarning({ error, isNote }: Problem): StatusWarning {
   return { ...warningOf(error), severity: isNote === true ? 'note' : 'attention' }
 }
 
-/** The drift lacks this refusal on a controller without `pki/`, or if another one comes first. */
+/**
+ * Whether the drift already reports deleted data. It does not on a controller without `pki/`, or if another refusal
+ * comes first.
+ */
 function namesDeletedData(drift: ObservedDrift): boolean {
   return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted')
 }
 
-/** A check that could not run needs a person, like one that has failed. */
+/** Warns if an error prevented the drift check. That needs attention, like a check that has failed. */
 function uncheckedDrift(drift: ObservedDrift): StatusWarning[] {
   if (drift.kind !== 'not-seen' || drift.cause === undefined) return []
   const warning = statusWarning({ error: drift.cause })
@@ -172,7 +195,11 @@ function uncheckedDrift(drift: ObservedDrift): StatusWarning[] {
   return [{ ...warning, host: undefined, message }]
 }
 
-/** Checks the hosts as part of the unfinished operation. Otherwise its refusal of other commands would count as drift. */
+/**
+ * Finds the `unfinished` operation, such as an upgrade, from the controller's record (`operation`) and those of the
+ * hosts. Also returns the `provider`, which computes the desired state and runs the checks for the drift. It acts as a
+ * part of that operation, or its checks would refuse because of it, and the refusal would count as drift.
+ */
 async function duringOperation(
   context: ObserveContext & { state: StoredState },
   first: ObservedState,
@@ -184,7 +211,7 @@ async function duringOperation(
   // The stage of an operation may depend on data that only its own probes read.
   const probes = known?.running.probes
   const observed = probes === undefined ? first : await observeHosts({ ...context, testsLinks: true }, probes)
-  // The drift includes the restarts with which `up` ends.
+  // `up` ends with restarts that turn on protective etcd settings which members lack, so those count as drift too.
   const change =
     unfinished === undefined ? { turnsOnProtections: true } : { operation: unfinished.name, ...known?.running }
   const options = { cluster, emit, signal, scope: wholeInventory, recorded: operation, ...change }
@@ -192,38 +219,44 @@ async function duringOperation(
   return { unfinished, observed, provider, progress: known && (await progressIn(provider, known, observed)) }
 }
 
-function endedWarnings(
+/** Warns of a member of a removed or replaced cluster, unless it is known to have stopped. */
+function formerMemberWarnings(
   cluster: Cluster,
-  member: EndedMember,
-  state: 'stopped' | 'runs' | undefined,
+  member: FormerMember,
+  state: FormerMemberState | undefined,
   asked: ClusterAnswers | undefined,
 ): StatusWarning[] {
-  // A member of another cluster may now use the address.
+  // Compare the cluster ID, as a member of another cluster may now use the address.
   const serves = clientUrls(cluster, member).some(
     (url) => asked?.others.get(url)?.status?.clusterId === member.clusterId,
   )
   if (!serves && state === 'stopped') return []
-  const does = serves ? 'still serves clients' : state === 'runs' ? 'still runs' : 'may still run'
-  const warning = warningOf(endedWarning(cluster, member, does))
-  if (does === 'may still run') return [{ ...warning, severity: 'note' }]
-  return [{ ...warning, severity: member.gone === true ? 'error' : 'attention' }]
+  const ofHost = state === 'runs' ? 'still runs' : state === 'disabled' ? 'still has its timers and secrets' : undefined
+  const activity = serves ? 'still serves clients' : (ofHost ?? 'may still run')
+  const warning = warningOf(formerMemberWarning(cluster, member, activity))
+  if (member.gone !== true) return [{ ...warning, severity: 'attention' }]
+  // The user has declared this host dead with `--gone`. So silence is expected, and any sign of life is an error.
+  return [{ ...warning, severity: activity === 'may still run' ? 'note' : 'error' }]
 }
 
-/** If `pki/` cannot be opened, `status` continues but reports why. Otherwise a good copy would look incomplete. */
-async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined; ofPki: StatusWarning[] }> {
+/**
+ * If `pki/` cannot be opened, `status` continues without it. It reports why, as the user might otherwise think that
+ * files are missing from it.
+ */
+async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined; pkiWarnings: StatusWarning[] }> {
   try {
-    return { pki: await state.openPki(), ofPki: [] }
+    return { pki: await state.openPki(), pkiWarnings: [] }
   } catch (error) {
     const warning =
       error instanceof DeployError ? warningOf(error) : { host: undefined, message: (error as Error).message, next: [] }
-    return { pki: undefined, ofPki: [{ ...warning, severity: 'attention' }] }
+    return { pki: undefined, pkiWarnings: [{ ...warning, severity: 'attention' }] }
   }
 }
 
-/** `up` changes no member that another tool has set up. */
-function notConverted(observed: ObservedState): ObservedDrift | undefined {
-  const found = reachedHosts(observed).flatMap(([name, on]) =>
-    on.found === undefined ? [] : [`${name} runs ${starterText(on.found.starter)}`],
+/** Skips the drift if another tool has set up a member, as `up` does not change such members. */
+function driftOfUnconverted(observed: ObservedState): ObservedDrift | undefined {
+  const found = reachedHosts(observed).flatMap(([name, hostState]) =>
+    hostState.found === undefined ? [] : [`${name} runs ${starterText(hostState.found.starter)}`],
   )
   if (found.length === 0) return undefined
   return { kind: 'not-seen', why: `${found.join(', ')}; to convert the members: ${suggest`adopt --convert`}` }
@@ -239,18 +272,26 @@ async function progressIn(
   return desired === undefined ? undefined : currentStage(known, desired, observed)
 }
 
-async function ask(
+/**
+ * Asks one member for the alarms, and has it check the members whose hosts are unreachable, and the former members.
+ * Returns undefined if that fails.
+ */
+async function askHealthyMember(
   { cluster, connections, signal }: ObserveContext,
   observed: ObservedState,
-  ended: readonly EndedMember[],
+  formerMembers: readonly FormerMember[],
 ): Promise<ClusterAnswers | undefined> {
   const node = memberToAsk(cluster, observed)
   const connection = node === undefined ? undefined : connections.get(node.name)
   if (node === undefined || connection?.kind !== 'connected') return undefined
   try {
-    const ofEnded = ended.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
-    const others = [...urlsToAsk(cluster, observed), ...ofEnded]
+    // Never connect to a `guessed` address, which may belong to another machine.
+    const formerMemberUrls = formerMembers
+      .filter(({ guessed }) => guessed !== true)
+      .flatMap((member) => clientUrls(cluster, member))
+    const others = [...urlsToAsk(cluster, observed), ...formerMemberUrls]
     const listed = activeAlarms(observed)
+    // Skip the request if it could tell nothing new.
     if (others.length === 0 && listed.length === 0 && listsAlarms(reached(observed, node.name)))
       return { through: node.name, alarms: [], others: new Map() }
     const asked = await askCluster(cluster, { node, host: connection.host, others }, signal)
@@ -262,9 +303,12 @@ async function ask(
   }
 }
 
-/** A member that has served a read through the quorum knows all alarms, and its status has listed them. */
-function listsAlarms(on: ReachedHost | undefined): boolean {
-  return isHealthy(on) && on?.etcd?.hidesAlarms !== true
+/**
+ * Whether the member's status already lists all alarms. It does if it has served a read through the quorum, and does
+ * not hide them.
+ */
+function listsAlarms(hostState: ReachedHost | undefined): boolean {
+  return isHealthy(hostState) && hostState?.etcd?.hidesAlarms !== true
 }
 
 /** The last journal lines of each member that is not healthy, from which `diagnose` finds the cause. */
@@ -272,20 +316,26 @@ export async function readJournals(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   observed: ObservedState,
 ): Promise<ReadonlyMap<NodeName, string>> {
-  const unhealthy = reachedHosts(observed).filter(([, on]) => on.unit.loaded && !isHealthy(on))
-  const ends = [...cluster.nodes.map(({ peer }) => peer), ...reachedHosts(observed).flatMap(([, on]) => on.addresses)]
-  const addresses = new Set(ends.map(({ address }) => address))
-  const read = unhealthy.map(async ([name, on]): Promise<[NodeName, string][]> => {
+  const unhealthy = reachedHosts(observed).filter(([, hostState]) => hostState.unit.loaded && !isHealthy(hostState))
+  const endpoints = [
+    ...cluster.nodes.map(({ peer }) => peer),
+    ...reachedHosts(observed).flatMap(([, hostState]) => hostState.addresses),
+  ]
+  const addresses = new Set(endpoints.map(({ address }) => address))
+  const read = unhealthy.map(async ([name, hostState]): Promise<[NodeName, string][]> => {
     const connection = connections.get(name)
     if (connection?.kind !== 'connected') return []
     const script = {
-      text: lastLines,
+      text: readJournalScript,
       args: [cluster.service.name, logFileOf(cluster.nodes.find((node) => node.name === name))],
     }
     const options = { what: 'read the journal', signal, timeoutMs: 5000 }
     const result = await runScript(connection.host, script, options).catch(() => undefined)
     return [
-      [name, withoutClients(lastStarts(result?.stdout ?? ''), { hosts: addresses, hasAnswered: isLeaderless(on) })],
+      [
+        name,
+        withoutClients(lastStarts(result?.stdout ?? ''), { hosts: addresses, hasAnswered: isLeaderless(hostState) }),
+      ],
     ]
   })
   return new Map((await Promise.all(read)).flat())
@@ -299,4 +349,4 @@ export function lastStarts(journal: string): string {
   return /^\S+: Failed with result/m.test(before) ? before + last : last
 }
 
-const lastLines = shellFile(import.meta.url, './read-journal.sh')
+const readJournalScript = shellFile(import.meta.url, './read-journal.sh')

@@ -15,9 +15,11 @@ export function recordedVoters(
   stored?: readonly KnownMember[],
 ): NodeName[] | undefined {
   if (memberList(observed) !== undefined) return undefined
+  // A member that is no node of the inventory is listed only if it votes: by its name, or by its ID if it never
+  // started.
   if (stored !== undefined)
     return stored.flatMap(({ node, name, id, isLearner }) => node ?? (isLearner ? [] : name || id))
-  if (members === undefined || reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
+  if (members === undefined || reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))) return undefined
   const { nodes } = cluster
   return [
     ...nodes.filter((node) => !isNoMemberYet(cluster, node, members, observed)),

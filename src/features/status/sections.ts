@@ -5,7 +5,7 @@ import { features } from '#session/feature.ts'
 import type { MachineContext } from '#session/machines.ts'
 import type { StatusSection } from '#session/status-section.ts'
 
-/** What each section has read. */
+/** What each section has read. A section is the part of the status that another feature adds, such as backups. */
 export type SectionReadings = ReadonlyMap<StatusSection, unknown>
 
 export async function loadSections(): Promise<StatusSection[]> {
@@ -31,5 +31,5 @@ export function readMachines(context: MachineContext): Promise<SectionReadings> 
 
 async function readEach(read: (section: StatusSection) => Promise<unknown> | undefined): Promise<SectionReadings> {
   const entries = (await loadSections()).map(async (section) => [section, await read(section)] as const)
-  return new Map((await Promise.all(entries)).filter(([, found]) => found !== undefined))
+  return new Map((await Promise.all(entries)).filter(([, reading]) => reading !== undefined))
 }

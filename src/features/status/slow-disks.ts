@@ -1,5 +1,5 @@
 import { suggest } from '#base/suggest.ts'
-import { countOf, slowOperations } from '#observe/disk/latency.ts'
+import { histogramCount, slowOperations } from '#observe/disk/latency.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import type { StatusReading } from './reading.ts'
 
@@ -10,14 +10,14 @@ export async function readSlowDisks(
 ): Promise<StatusReading['warnings']> {
   const warnings = [...wire].map(async ([host, { metrics }]) => {
     const disk = metrics.kind === 'read' ? metrics.metrics.disk : undefined
-    // The first writes of a member compete with its own start.
-    if (disk === undefined || countOf(disk.fsync) < 100 || slowOperations(disk).length === 0) return []
+    // Ignore a member with few writes, as the first ones are slowed by its own start.
+    if (disk === undefined || histogramCount(disk.fsync) < 100 || slowOperations(disk).length === 0) return []
     const { readHardware } = await import('#observe/disk/hardware.ts')
     const { slowDisk } = await import('#preflight/slow-disk.ts')
-    const found = slowDisk(disk, await readHardware(context, host).catch(() => undefined))
-    return found === undefined
+    const slowness = slowDisk(disk, await readHardware(context, host).catch(() => undefined))
+    return slowness === undefined
       ? []
-      : [{ host, ...found, next: [...found.next, measureNow()], severity: 'note' as const }]
+      : [{ host, ...slowness, next: [...slowness.next, measureNow()], severity: 'note' as const }]
   })
   return (await Promise.all(warnings)).flat()
 }

@@ -6,7 +6,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { withHostOutput, type HostOutputSession } from '#session/host-output-session.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { openScreen } from '#ui/screen.ts'
 import { secondsText } from '#ui/units.ts'
@@ -21,39 +21,45 @@ export interface WatchOptions extends CommonOptions {
   watch?: string | true
 }
 
-/** Refreshes the status over the same connections. Without a terminal, it prints the status only if it has changed. */
+/**
+ * Runs `status --watch`: reads the status again and again over the same connections, until Ctrl-C. Without a terminal,
+ * it prints the status only if it has changed.
+ */
 export async function watchStatus(options: WatchOptions): Promise<number> {
   const everyMs = interval(options.watch)
   const watch = async (session: HostOutputSession): Promise<number> => {
     const { cluster, state, connections, signal: interrupted, reconnect, write } = session
-    const over = new AbortController()
-    const signal = AbortSignal.any([interrupted, over.signal])
-    const show = await openView(options, everyMs, write)
-    const kept = keepConnections({ connections, reconnect, signal })
+    const stopWatching = new AbortController()
+    const signal = AbortSignal.any([interrupted, stopWatching.signal])
+    const view = await openView(options, everyMs, write)
+    const liveConnections = keepConnections({ connections, reconnect, signal })
     const sections = await loadSections()
-    const machines = watchMachines(session, signal)
+    const readClientMachines = watchMachines(session, signal)
     try {
       while (!signal.aborted) {
         const begunMs = performance.now()
-        const context = { cluster, state, connections: kept.now(), emit: () => {}, signal }
-        const reading = await readStatus(context, () => machines(context.connections))
+        const context = { cluster, state, connections: liveConnections.now(), emit: () => {}, signal }
+        const reading = await readStatus(context, () => readClientMachines(context.connections))
         for (const [name, observed] of reading.observed.hosts)
-          kept.report(name, observed.kind === 'unreachable' ? observed.error : undefined)
-        await show.status(statusOf(reading, sections))
+          liveConnections.report(name, observed.kind === 'unreachable' ? observed.error : undefined)
+        await view.status(statusOf(reading, sections))
         await sleep(Math.max(0, everyMs - (performance.now() - begunMs)), undefined, { signal })
       }
     } catch (error) {
       if (!signal.aborted) throw error
     } finally {
-      over.abort()
-      show.close()
+      stopWatching.abort()
+      view.close()
     }
     return exitCode.interrupted
   }
   return withHostOutput({ command: 'status', adapt: withShortTimeouts }, options, watch)
 }
 
-/** Each reading needs a login to every machine, so it is repeated only once a minute, and in the background. */
+/**
+ * Returns a cached reader of the machines to which etcd-deploy delivers client certificates. A reading needs a login to
+ * every machine, so it is repeated only once a minute, in the background.
+ */
 function watchMachines({ cluster, state, reconnect }: HostOutputSession, signal: AbortSignal) {
   let last: Promise<SectionReadings> | undefined
   let dueMs = 0
@@ -63,21 +69,22 @@ function watchMachines({ cluster, state, reconnect }: HostOutputSession, signal:
     if (last !== undefined && performance.now() < dueMs) return last
     dueMs = performance.now() + 60_000
     const next = readMachines({ cluster, state, connections, connect, signal, emit: () => {} })
+    // Only the first call waits for its reading. Later ones return the previous result until the new one has arrived.
     void next.then(() => (last = next)).catch(() => {})
     return (last ??= next)
   }
 }
 
-/** Limits all timeouts, so that a hanging host does not delay the status of the others. */
+/** Limits the timeout of commands, so that a hanging host does not delay the status of the others. */
 function withShortTimeouts(cluster: Cluster): Cluster {
   const nodes = cluster.nodes.map((node) => {
-    const timeouts = { ...node.timeouts, commandMs: Math.min(longestMs, node.timeouts.commandMs) }
+    const timeouts = { ...node.timeouts, commandMs: Math.min(longestCommandMs, node.timeouts.commandMs) }
     return { ...node, timeouts }
   })
   return { ...cluster, nodes }
 }
 
-const longestMs = 8000
+const longestCommandMs = 8000
 
 interface StatusView {
   status(status: ClusterStatus): Promise<void> | undefined
@@ -90,7 +97,7 @@ async function openView(
   write: (stream: 'stdout', text: string) => Promise<void> | undefined,
 ): Promise<StatusView> {
   const { stdout, env } = process
-  const colors = await colorsOf('stdout')
+  const colors = await loadColorsFor('stdout')
   const sections = await loadSections()
   const text = (status: ClusterStatus): string =>
     statusText(status, { colors, columns: stdout.columns ?? 100 }, sections)
@@ -98,18 +105,18 @@ async function openView(
     const screen = openScreen(stdout)
     return {
       status(status) {
-        const about = `${new Date(status.time).toLocaleTimeString('en-GB')}, every ${secondsText(everyMs)}; Ctrl-C stops`
-        screen.show(`${colors.dim(about)}\n\n${text(status)}`)
+        const heading = `${new Date(status.time).toLocaleTimeString('en-GB')}, every ${secondsText(everyMs)}; Ctrl-C stops`
+        screen.show(`${colors.dim(heading)}\n\n${text(status)}`)
         return undefined
       },
       close: screen.close,
     }
   }
-  let before: ClusterStatus | undefined
+  let lastPrinted: ClusterStatus | undefined
   return {
     status(status) {
-      if (before !== undefined && !hasChanged(before, status)) return undefined
-      before = status
+      if (lastPrinted !== undefined && !hasChanged(lastPrinted, status)) return undefined
+      lastPrinted = status
       return write('stdout', json === true ? `${jsonText(status)}\n` : `${status.time}\n${text(status)}\n\n`)
     },
     close: () => {},
@@ -134,11 +141,11 @@ export function hasChanged(before: ClusterStatus, after: ClusterStatus): boolean
 
 function comparable(status: ClusterStatus): string {
   const { time: _time, revision: _revision, members, ...others } = status
-  const kept = members.map(({ db: _db, raft: _raft, upSeconds: _up, ...member }) => member)
-  return JSON.stringify({ ...others, members: kept }, (key, value: unknown) => {
+  const stableMembers = members.map(({ db: _db, raft: _raft, upSeconds: _up, ...member }) => member)
+  return JSON.stringify({ ...others, members: stableMembers }, (key, value: unknown) => {
     if (key === 'ageSeconds') return undefined
-    return typeof value === 'string' && sentences.has(key) ? value.replaceAll(/\d+/g, '#') : value
+    return typeof value === 'string' && messageKeys.has(key) ? value.replaceAll(/\d+/g, '#') : value
   })
 }
 
-const sentences: ReadonlySet<string> = new Set(['trouble', 'message', 'why', 'notServed', 'linksNotSeen', 'notSeen'])
+const messageKeys: ReadonlySet<string> = new Set(['trouble', 'message', 'why', 'notServed', 'linksNotSeen', 'notSeen'])

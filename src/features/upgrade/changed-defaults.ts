@@ -1,5 +1,5 @@
-import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
-import { flags } from '#etcd/settings/flags.ts'
+import { defaultOf, flagIn } from '#etcd/releases/flag-defaults.ts'
+import { flags } from '#etcd/releases/flags.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { UpgradePath } from './upgrade-path.ts'
 

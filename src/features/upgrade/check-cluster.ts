@@ -15,7 +15,7 @@ import type { Session } from '#session/session.ts'
 import type { UpgradePath } from './upgrade-path.ts'
 
 /** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade in this case. */
-export async function checkAuth(
+export async function checkAuthBeforeUpgrade(
   context: ObserveContext,
   { from, to }: UpgradePath,
   observed: ObservedState,
@@ -24,8 +24,10 @@ export async function checkAuth(
   if (minorSeries(from) !== '3.4' || minorSeries(to) !== '3.5') return []
   const node = cluster.nodes.find(({ name }) => isHealthy(reached(observed, name)))
   if (node === undefined) return []
-  const script = { text: asNobody, args: memberAccess(cluster, node) }
-  const output = await outputOf(context, node.name, script, 'check whether authentication is enabled')
+  const script = { text: checkAuthScript, args: memberAccess(cluster, node) }
+  // The script reads as an unknown user, which only works without authentication. It also tells if the user root
+  // exists.
+  const output = await readOutput(context, node.name, script, 'check whether authentication is enabled')
   if (output === 'allowed\n') return []
   const [enable, disable] =
     cluster.auth === undefined
@@ -58,10 +60,10 @@ export async function checkAuth(
   })
 }
 
-const asNobody = shellFile(import.meta.url, './check-auth.sh')
+const checkAuthScript = shellFile(import.meta.url, './check-auth.sh')
 
 /** Refuses an upgrade during an alarm, because the cluster would reject writes also afterwards. */
-export async function checkAlarms(
+export async function checkAlarmsBeforeUpgrade(
   { cluster, connections, signal }: Session,
   observed: ObservedState,
 ): Promise<Problem[]> {
@@ -77,14 +79,14 @@ export async function checkAlarms(
   })
 }
 
-async function outputOf(
+async function readOutput(
   { connections, signal }: ObserveContext,
   host: string,
   script: Script,
   what: string,
 ): Promise<string> {
-  const { stdout } = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: longestMs })
+  const { stdout } = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: scriptTimeoutMs })
   return stdout
 }
 
-const longestMs = 70_000
+const scriptTimeoutMs = 70_000

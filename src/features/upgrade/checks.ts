@@ -10,15 +10,21 @@ import { learners, voters } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { releaseOf } from './upgrade-path.ts'
 
-/** `snapshot`: the file to name if only a restore leads to this release. */
+/**
+ * Finds the reasons why the members cannot be upgraded to `cluster.version`. If only a restore can lead to this
+ * release, the error suggests the file `snapshot`.
+ */
 export function checkUpgrade(cluster: Cluster, observed: ObservedState, snapshot?: string): Problem[] {
-  const steps = checkPaths(cluster, observed, snapshot)
+  const versionProblems = checkVersionSteps(cluster, observed, snapshot)
   // The other checks make sense only for a supported version step.
-  if (steps.length > 0) return steps
-  return [checkHealth, v2Enabled, checkInstalled, tooFull].flatMap((check) => check(cluster, observed))
+  if (versionProblems.length > 0) return versionProblems
+  return [checkHealth, checkV2Disabled, checkInstalled, checkDiskSpace].flatMap((check) => check(cluster, observed))
 }
 
-/** Refuses a downgrade that only the inventory requests, because it may be an old copy. */
+/**
+ * Refuses if the inventory names an older release than a member runs: the file may just be an outdated copy. A
+ * downgrade must be requested on the command line.
+ */
 export function checkOutdated({ file, version }: Cluster, observed: ObservedState): Problem[] {
   return reachedHosts(observed).flatMap(([host, { etcd }]) => {
     const running = etcd?.status?.version
@@ -31,8 +37,8 @@ export function checkOutdated({ file, version }: Cluster, observed: ObservedStat
   })
 }
 
-function checkPaths(cluster: Cluster, observed: ObservedState, snapshot: string | undefined): Problem[] {
-  const releases = new Set(reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? []))
+function checkVersionSteps(cluster: Cluster, observed: ObservedState, snapshot: string | undefined): Problem[] {
+  const releases = new Set(reachedHosts(observed).flatMap(([, hostState]) => releaseOf(cluster, hostState) ?? []))
   return [...releases].flatMap((from) => checkPath(from, cluster.version, snapshot))
 }
 
@@ -63,12 +69,12 @@ function checkHealth(cluster: Cluster, observed: ObservedState): Problem[] {
 }
 
 /** Refuses `enable-v2` before an upgrade to 3.6, which panics on v2 entries in the log. */
-function v2Enabled(cluster: Cluster, observed: ObservedState): Problem[] {
+function checkV2Disabled(cluster: Cluster, observed: ObservedState): Problem[] {
   const keys = v2KeysOf(observed)
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    const from = releaseOf(cluster, on)
-    const isOn = on.process?.environment['ETCD_ENABLE_V2'] === 'true'
-    if (!isOn || from === undefined || !from.startsWith('3.5.') || sameSeries(from, cluster.version)) return []
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    const from = releaseOf(cluster, hostState)
+    const isEnabled = hostState.process?.environment['ETCD_ENABLE_V2'] === 'true'
+    if (!isEnabled || from === undefined || !from.startsWith('3.5.') || sameSeries(from, cluster.version)) return []
     return refusalOn(host, {
       message: `it runs with enable-v2, and etcd ${cluster.version} crashes on v2 entries in its log`,
       tried: 'read the environment of its process',
@@ -81,19 +87,22 @@ function v2Enabled(cluster: Cluster, observed: ObservedState): Problem[] {
   })
 }
 
-/** With `binaries: { installed }`, refuses the upgrade until the user has installed the new release on the hosts. */
+/**
+ * With `binaries: { installed }`, the user's own package provides etcd. Refuses until it has the new release. Always
+ * refuses a version step that still needs the old binaries, because the package replaces those.
+ */
 export function checkInstalled(cluster: Cluster, observed: ObservedState): Problem[] {
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    if (!areInstalled(cluster, on)) return []
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    if (!areInstalled(cluster, hostState)) return []
     const { version, paths } = cluster
-    const running = on.etcd?.status?.version ?? version
-    const installed = on.upgrade?.installed ?? '(unknown)'
+    const running = hostState.etcd?.status?.version ?? version
+    const installed = hostState.upgrade?.installed ?? '(unknown)'
     const tried = `${paths.bin}/etcd --version`
     const isDowngrade = needsDowngrade(running, version)
-    const first = isDowngrade ? 'converts the data of' : 'restarts'
+    const firstAction = isDowngrade ? 'converts the data of' : 'restarts'
     if (isDowngrade || needsFreshSnapshots(running, version))
       return refusalOn(host, {
-        message: `the change from ${running} to ${version} first ${first} each member with its old release, which the package of the host replaces`,
+        message: `the change from ${running} to ${version} first ${firstAction} each member with its old release, which the package of the host replaces`,
         tried,
         next: [
           ...(installed === running
@@ -112,12 +121,12 @@ export function checkInstalled(cluster: Cluster, observed: ObservedState): Probl
 }
 
 /** Checks the space for two more sets of binaries: the staged ones, and the backup of the old ones. */
-function tooFull(cluster: Cluster, observed: ObservedState): Problem[] {
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    if (on.upgrade?.freeKiB === Infinity)
+function checkDiskSpace(cluster: Cluster, observed: ObservedState): Problem[] {
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
+    if (hostState.upgrade?.freeKiB === Infinity)
       return [warningOn(host, { message: 'the free space for the binaries was not checked, because df has failed' })]
-    const freeMiB = Math.floor((on.upgrade?.freeKiB ?? Infinity) / 1024)
-    if (freeMiB >= neededMiB || areInstalled(cluster, on)) return []
+    const freeMiB = Math.floor((hostState.upgrade?.freeKiB ?? Infinity) / 1024)
+    if (freeMiB >= neededMiB || areInstalled(cluster, hostState)) return []
     return refusalOn(host, {
       code: 'disk-full',
       message: `only ${freeMiB} MiB are free for the binaries, but ${neededMiB} MiB are needed`,

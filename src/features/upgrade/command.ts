@@ -1,6 +1,6 @@
 import { refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { bringBinaries } from '#desired/fetch-binaries.ts'
+import { fetchBinaries } from '#desired/fetch-binaries.ts'
 import { pendingProtections } from '#desired/protections.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
@@ -26,15 +26,15 @@ import {
   type BeforeRun,
   type Operation,
   type OperationOptions,
-  type Plan,
+  type OperationPlan,
 } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
-import type { ProviderWishes } from '#session/stages/etcd-provider.ts'
+import type { ProviderRequest } from '#session/stages/etcd-provider.ts'
 import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { checkSameData } from '#session/stages/same-data.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { changedDefaults } from './changed-defaults.ts'
-import { checkAlarms, checkAuth } from './check-cluster.ts'
+import { checkAlarmsBeforeUpgrade, checkAuthBeforeUpgrade } from './check-cluster.ts'
 import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks.ts'
 import { wasReverted, editRelease, withRelease } from './edit-release.ts'
 import { upgradeProbe } from './probe.ts'
@@ -43,54 +43,62 @@ import { savedSnapshot } from './saved-snapshot.ts'
 import {
   recordToResume,
   releaseOf,
-  turned,
-  wayArguments,
-  wayRecorded,
-  wayTo,
+  retargetedUpgradePath,
+  upgradePathArguments,
+  recordedUpgradePath,
+  upgradePathTo,
   type UpgradePath,
 } from './upgrade-path.ts'
 import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
 
-/** Upgrades or downgrades etcd on all members. The current release is read from the members. */
+/**
+ * Upgrades or downgrades etcd on all members, to `release` or else to the version in the inventory. The current release
+ * is read from the members. An operation record on the controller and the hosts lets an interrupted run resume.
+ */
 export function upgrade(release: string | undefined, options: OperationOptions): Promise<ExitCode> {
   return withSession({ command: operationName }, options, async (session) => {
-    const isAsked = release !== undefined && options.abort !== true
-    const asked = isAsked ? await clusterAt(session, release) : undefined
-    return runOperation(session, options, operationOf(session, options, asked))
+    const hasRelease = release !== undefined && options.abort !== true
+    const requestedCluster = hasRelease ? await clusterAt(session, release) : undefined
+    return runOperation(session, options, operationOf(session, options, requestedCluster))
   })
 }
 
 /** Returns the cluster with the new release. An unsupported version step is reported before invalid settings. */
 async function clusterAt(session: Session, release: string): Promise<Cluster> {
   const { cluster } = await withRelease(session, release).catch(async (error: unknown) => {
-    const [from, to] = [session.cluster.version, parseVersion(release)]
+    const from = session.cluster.version
+    const to = parseVersion(release)
     if (to !== undefined) refuse(session, checkPath(from, to, await savedSnapshot(session, { from, to })))
     throw error
   })
   return cluster
 }
 
-/** `asked` is the cluster with the release from the command line. */
-function operationOf(session: Session, options: OperationOptions, asked: Cluster | undefined): Operation {
+/** `requestedCluster` is the cluster with the release from the command line. */
+function operationOf(session: Session, options: OperationOptions, requestedCluster: Cluster | undefined): Operation {
   const { cluster } = session
   return {
     name: operationName,
-    confirmClaim: async (claim, observed) => {
-      const { from, to } = wayRecorded(claim)
-      const releases = reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
-      // Cancelling writes `from` into the inventory.
+    // Verifies a record that only the hosts have, as one of them may have forged it. Returning `lacks` rejects it, with
+    // a list, which may be empty, of the values that cannot be confirmed. Any other result accepts it.
+    confirmClaim: async (unverifiedRecord, observed) => {
+      const { from, to } = recordedUpgradePath(unverifiedRecord)
+      const releases = reachedHosts(observed).flatMap(([, hostState]) => releaseOf(cluster, hostState) ?? [])
+      // Cancelling writes `from` into the inventory, so accept that value from a host only if every member runs it.
       if (options.abort === true)
         return cluster.version !== to || releases.every((each) => each === from)
           ? {}
           : { lacks: [`the version was ${from}`] }
-      // An outdated inventory can name an older release, and one host must not turn that into a downgrade.
+      // An outdated inventory can name an older release, and one host's record must not turn that into a downgrade. So
+      // a downgrade needs the record on a majority of the hosts.
       const majority = quorumOf(cluster.nodes.length)
       const isUpward = releases.length >= majority && releases.every((release) => compareVersions(to, release) >= 0)
-      const isInInventory = cluster.version === to && (isUpward || hostsClaiming(claim, observed).length >= majority)
-      if (asked === undefined && !isInInventory) return { lacks: [] }
-      const { version } = asked ?? cluster
+      const isInInventory =
+        cluster.version === to && (isUpward || hostsClaiming(unverifiedRecord, observed).length >= majority)
+      if (requestedCluster === undefined && !isInInventory) return { lacks: [] }
+      const { version } = requestedCluster ?? cluster
       // Check the version step, as a record from a host does not prove that it was checked. Skip this if a member
       // already runs the requested minor version: a rollback has its own rules.
       if (!releases.some((release) => sameSeries(release, version)))
@@ -104,75 +112,93 @@ function operationOf(session: Session, options: OperationOptions, asked: Cluster
       probes: [upgradeProbe],
       // No member runs the new release yet, so only the inventory must be reverted.
       undo: async (record) => {
-        const { from, to } = wayRecorded(record)
+        const { from, to } = recordedUpgradePath(record)
         if (cluster.version === to) await editRelease(session, from)
       },
     },
     observe: () => observeHosts(session, [upgradeProbe]),
-    decide: (found) => {
-      const members = withoutNewNodes(session, found.observed)
-      return decide(members, options, asked, { ...found, observed: hostsOf(members.cluster, found.observed) })
+    decide: (beforeRun) => {
+      const members = withoutNewNodes(session, beforeRun.observed)
+      return decide(members, options, requestedCluster, {
+        ...beforeRun,
+        observed: hostsOf(members.cluster, beforeRun.observed),
+      })
     },
   }
 }
 
+/** Plans a new or a resumed upgrade. Returns undefined if every member runs the release already. */
 async function decide(
   session: Session,
   options: OperationOptions,
-  asked: Cluster | undefined,
-  found: BeforeRun,
-): Promise<Plan | undefined> {
-  const { observed, own } = found
+  requestedCluster: Cluster | undefined,
+  beforeRun: BeforeRun,
+): Promise<OperationPlan | undefined> {
+  const { observed, resumedRecord } = beforeRun
   const isMember = ({ name }: Node): boolean => session.cluster.nodes.some((node) => node.name === name)
+  // The session with the release to reach. `session` keeps the one that the inventory has now.
   const desired =
-    asked === undefined ? session : { ...session, cluster: { ...asked, nodes: asked.nodes.filter(isMember) } }
+    requestedCluster === undefined
+      ? session
+      : { ...session, cluster: { ...requestedCluster, nodes: requestedCluster.nodes.filter(isMember) } }
   refuse(session, releaseProblems(desired.cluster.version))
-  const record = own === undefined ? newRecord(desired, found) : await resumed(session, own, asked, observed)
-  if (record !== undefined) return planOf(session, desired, options, { ...found, record, isNamed: asked !== undefined })
-  // Without an edit, no lock is needed, and so no passphrase of the shared state.
+  const record =
+    resumedRecord === undefined
+      ? newRecord(desired, beforeRun)
+      : await recordToContinue(session, resumedRecord, requestedCluster, observed)
+  // There is no record if every member already runs the release.
+  if (record !== undefined)
+    return planOf(session, desired, options, {
+      ...beforeRun,
+      record,
+      isReleaseOnCommandLine: requestedCluster !== undefined,
+    })
+  // Run the preflight checks. `refuseEarly` also takes the hosts' locks, which may need a passphrase, so it is used
+  // only if the inventory must be edited.
   const check = desired.cluster.version === session.cluster.version ? refuseMismatch : refuseEarly
-  await check(desired, observed, changeDuring(found))
+  await check(desired, observed, preflightOptions(beforeRun))
   await editRelease(session, desired.cluster.version)
   session.emit({ type: 'note', message: `every member runs etcd ${desired.cluster.version}` })
   return undefined
 }
 
 function newRecord({ cluster }: Session, { observed, suspended }: BeforeRun): OperationRecord | undefined {
-  const way = wayTo(cluster, observed)
-  if (way === undefined) return undefined
+  const upgradePath = upgradePathTo(cluster, observed)
+  if (upgradePath === undefined) return undefined
   const finish = suggest`upgrade`
-  return beginOperation({ name: operationName, args: wayArguments(way), finish }, suspended)
+  return beginOperation({ name: operationName, args: upgradePathArguments(upgradePath), finish }, suspended)
 }
 
 /**
- * Resumes the unfinished upgrade without a release or with the same one. Another release of the new minor version
- * replaces it, and one of the old minor version rolls back.
+ * Returns the record to continue with. Without a release, or with the same one, the upgrade resumes. Another release of
+ * the new minor version replaces the target, and one of the old minor version rolls back.
  */
-async function resumed(
+async function recordToContinue(
   session: Session,
   recorded: OperationRecord,
-  asked: Cluster | undefined,
+  requestedCluster: Cluster | undefined,
   observed: ObservedState,
 ): Promise<OperationRecord> {
-  const way = wayRecorded(recorded)
-  if (asked === undefined && (await wasReverted(session, way.to)))
+  const upgradePath = recordedUpgradePath(recorded)
+  if (requestedCluster === undefined && (await wasReverted(session, upgradePath.to)))
     throw refusedError({
-      message: `an upgrade to ${way.to} is unfinished, but ${session.cluster.file} has version ${session.cluster.version}`,
+      message: `an upgrade to ${upgradePath.to} is unfinished, but ${session.cluster.file} has version ${session.cluster.version}`,
       tried: 'compare the operation record with the inventory',
       next: [
-        `to resume it: ${suggest`upgrade ${way.to}`}`,
-        `to cancel it if no member runs ${way.to} yet: ${abortLine(recorded)}`,
+        `to resume it: ${suggest`upgrade ${upgradePath.to}`}`,
+        `to cancel it if no member runs ${upgradePath.to} yet: ${abortLine(recorded)}`,
         `to roll back: ${suggest`upgrade ${session.cluster.version}`}`,
       ],
     })
-  if (asked === undefined || asked.version === way.to) return recordToResume(session.cluster, recorded, observed)
-  const other = turned(way, asked, observed)
-  if (other !== undefined) return { ...recorded, args: wayArguments(other) }
+  if (requestedCluster === undefined || requestedCluster.version === upgradePath.to)
+    return recordToResume(session.cluster, recorded, observed)
+  const newPath = retargetedUpgradePath(upgradePath, requestedCluster, observed)
+  if (newPath !== undefined) return { ...recorded, args: upgradePathArguments(newPath) }
   throw refusedError({
     code: 'operation-unfinished',
-    message: `an upgrade from ${way.from} to ${way.to} is unfinished`,
-    tried: `upgrade to ${asked.version} instead`,
-    answered: `no reachable member still runs the minor version of ${way.from}, or ${asked.version} has another minor version than both`,
+    message: `an upgrade from ${upgradePath.from} to ${upgradePath.to} is unfinished`,
+    tried: `upgrade to ${requestedCluster.version} instead`,
+    answered: `no reachable member still runs the minor version of ${upgradePath.from}, or ${requestedCluster.version} has another minor version than both`,
     next: [
       `finish it first: ${finishCommand(recorded)}`,
       `if a member cannot run the new release: ${suggest`member remove NODE`}, and add it again after the upgrade`,
@@ -185,22 +211,27 @@ function planOf(
   session: Session,
   desired: Session,
   options: OperationOptions,
-  found: BeforeRun & { record: OperationRecord; isNamed: boolean },
-): Plan {
-  const { record, observed, own, isNamed } = found
-  const way = wayRecorded(record)
-  const isNew = own === undefined
+  beforeRun: BeforeRun & { record: OperationRecord; isReleaseOnCommandLine: boolean },
+): OperationPlan {
+  const { record, observed, resumedRecord, isReleaseOnCommandLine } = beforeRun
+  const upgradePath = recordedUpgradePath(record)
+  const isNew = resumedRecord === undefined
   return {
     record,
     check: async () => {
-      const lockouts = lockoutProblems(desired.cluster.auth, way.from, way.to)
-      if (isNew) return [...lockouts, ...(await checkBegin(desired, way, found, isNamed))]
-      return own === record ? [] : checkTurn(desired, own, found)
+      const lockouts = lockoutProblems(desired.cluster.auth, upgradePath.from, upgradePath.to)
+      if (isNew)
+        return [...lockouts, ...(await checkNewUpgrade(desired, upgradePath, beforeRun, isReleaseOnCommandLine))]
+      // A resumed upgrade was checked at its start, unless this command has changed its target.
+      return resumedRecord === record ? [] : checkNewTarget(desired, resumedRecord, beforeRun)
     },
+    // Before the first question, check that this machine can provide the binaries and certificates for the new release.
     needs: { leadsTo: desired.cluster },
     ask: async () => {
       const names = desired.cluster.nodes.map(({ name }) => name)
-      for (const message of isNew ? changedDefaults(desired.cluster, way) : []) session.emit({ type: 'note', message })
+      for (const message of isNew ? changedDefaults(desired.cluster, upgradePath) : [])
+        session.emit({ type: 'note', message })
+      // Protections are safety flags that etcd-deploy turns on by default, at the next restart.
       const pending = pendingProtections(desired.cluster, observed)
       if (pending.length > 0) session.emit({ type: 'note', message: `this also turns on ${protectionsText(pending)}` })
       const why = 'to run another release'
@@ -209,73 +240,91 @@ function planOf(
         await confirmUnavoidableDowntime(
           desired,
           options,
-          { names: stillOld(desired.cluster, observed), why },
+          { names: membersOnOldRelease(desired.cluster, observed), why },
           observed,
         )
     },
+    // Save a snapshot before the first change, from the members as they are now.
     snapshot: { of: session },
-    editInventory: async (keep) => {
-      const enablesV2 = needsEnableV2(desired.cluster, way, observed)
+    editInventory: async (saveRecord) => {
+      const enablesV2 = needsEnableV2(desired.cluster, upgradePath, observed)
       if (enablesV2)
         session.emit({
           type: 'note',
           message: 'the cluster has keys of the v2 API, which etcd 3.4 serves only with enable-v2',
         })
-      const editing = { ...session, purpose: `restart the members with etcd ${way.to}` }
-      const { cluster, isEdited } = await editRelease(editing, way.to, { beforeWriting: () => keep(), enablesV2 })
+      const editing = { ...session, purpose: `restart the members with etcd ${upgradePath.to}` }
+      const { cluster, isEdited } = await editRelease(editing, upgradePath.to, {
+        beforeWriting: () => saveRecord(),
+        enablesV2,
+      })
+      // If code computes the version, the user must edit it. `open` leaves the operation unfinished until then.
       const message = `${cluster.file} does not have the new release yet`
       return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
     },
-    report: async (now) => {
-      now.emit({ type: 'note', message: `every member runs etcd ${way.to}` })
-      if (way.downgrade === 'begun') await backUpAfterDowngrade(now)
+    report: async (editedSession) => {
+      editedSession.emit({ type: 'note', message: `every member runs etcd ${upgradePath.to}` })
+      if (upgradePath.downgrade === 'begun') await backUpAfterDowngrade(editedSession)
     },
   }
 }
 
-/** The members that run with another release than that of the inventory. */
-function stillOld(cluster: Cluster, observed: ObservedState): NodeName[] {
+/** The running members whose release is not `cluster.version`. */
+function membersOnOldRelease(cluster: Cluster, observed: ObservedState): NodeName[] {
   return reachedHosts(hostsOf(cluster, observed))
-    .filter(([, on]) => on.etcd?.status !== undefined && on.etcd.status.version !== cluster.version)
+    .filter(
+      ([, hostState]) => hostState.etcd?.status !== undefined && hostState.etcd.status.version !== cluster.version,
+    )
     .map(([name]) => name)
 }
 
-async function checkBegin(desired: Session, way: UpgradePath, found: BeforeRun, isNamed: boolean): Promise<Problem[]> {
-  const { observed } = found
+async function checkNewUpgrade(
+  desired: Session,
+  upgradePath: UpgradePath,
+  beforeRun: BeforeRun,
+  isReleaseOnCommandLine: boolean,
+): Promise<Problem[]> {
+  const { observed } = beforeRun
   const { cluster, emit } = desired
-  await refuseEarly(desired, observed, changeDuring(found))
-  const ofCount = countWarnings(cluster.nodes.length)
-  for (const message of cluster.warnings.filter((each) => !ofCount.includes(each))) emit({ type: 'warning', message })
+  await refuseEarly(desired, observed, preflightOptions(beforeRun))
+  const nodeCountWarnings = countWarnings(cluster.nodes.length)
+  for (const message of cluster.warnings.filter((each) => !nodeCountWarnings.includes(each)))
+    emit({ type: 'warning', message })
   refuse(desired, flawProblems((await desired.state.openPki())?.flaws ?? []))
   const problems = await firstProblems([
     async () => [
-      ...checkUpgrade(cluster, observed, await savedSnapshot(desired, way)),
-      ...(isNamed ? [] : checkOutdated(cluster, observed)),
+      ...checkUpgrade(cluster, observed, await savedSnapshot(desired, upgradePath)),
+      ...(isReleaseOnCommandLine ? [] : checkOutdated(cluster, observed)),
     ],
-    () => checkV2Keys(desired, way, observed),
-    () => checkAuth(desired, way, observed),
-    () => checkAlarms(desired, observed),
+    () => checkV2Keys(desired, upgradePath, observed),
+    () => checkAuthBeforeUpgrade(desired, upgradePath, observed),
+    () => checkAlarmsBeforeUpgrade(desired, observed),
     () => checkSameData(desired, observed),
   ])
-  if (problems.every(({ warning }) => warning)) await bring(desired, observed)
+  // Download only if there is nothing worse than a warning.
+  if (problems.every(({ warning }) => warning)) await downloadBinaries(desired, observed)
   return problems
 }
 
-async function checkTurn(desired: Session, recorded: OperationRecord, found: BeforeRun): Promise<Problem[]> {
-  const { observed } = found
+async function checkNewTarget(desired: Session, recorded: OperationRecord, beforeRun: BeforeRun): Promise<Problem[]> {
+  const { observed } = beforeRun
   const problems = checkInstalled(desired.cluster, observed)
   if (problems.length > 0) return problems
-  await refuseEarly(desired, observed, { recorded, ...changeDuring(found) })
-  await bring(desired, observed)
+  await refuseEarly(desired, observed, { recorded, ...preflightOptions(beforeRun) })
+  await downloadBinaries(desired, observed)
   return []
 }
 
-function changeDuring({ unfinished }: BeforeRun): ProviderWishes {
+/**
+ * The options for the preflight checks: members may run different releases, and the unfinished operations that this run
+ * resumes or suspends are no reason to refuse.
+ */
+function preflightOptions({ unfinished }: BeforeRun): ProviderRequest {
   return { ...upgrading, operation: [operationName, ...recordNames(unfinished)] }
 }
 
 /** Downloads the binaries before the upgrade begins, so that it does not begin without them. */
-async function bring(session: Session, observed: ObservedState): Promise<void> {
-  const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
-  await bringBinaries({ ...session, architectures, download: true })
+async function downloadBinaries(session: Session, observed: ObservedState): Promise<void> {
+  const architectures = new Set(reachedHosts(observed).flatMap(([, hostState]) => hostState.architecture ?? []))
+  await fetchBinaries({ ...session, architectures, download: true })
 }

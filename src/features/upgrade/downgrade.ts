@@ -9,29 +9,39 @@ import { reached, reachedHosts, withHost, type ObservedState, type ReachedHost }
 import { hostChange } from '#steps/host-change.ts'
 import { withRunningSettings } from './force-raft-snapshot.ts'
 
-/** Reached once the lower minor version can start on the data of every member. */
+/**
+ * The first stage of a downgrade to `cluster.version`. It runs `etcdctl downgrade enable`, upon which each member
+ * converts its data while it still runs the higher release. The stage is complete once the lower minor version can
+ * start on all data.
+ */
 export function downgradeStage(steps: readonly EtcdStep[]): EtcdStage {
   return {
     name: 'the data of every member has the format of the lower release',
     steps,
     waitUntilReached: true,
+    // The inventory already has the settings for the lower release, so members keep those that they run with.
     desired: withRunningSettings,
     reached: ({ cluster }, observed) => {
       const members = healthyMembers(cluster, observed)
-      if (!isEnabled(cluster, members) || !members.every(({ status }) => hasFormatOf(cluster, status))) return false
+      if (!isDowngradeEnabled(cluster, members) || !members.every(({ status }) => hasFormatOf(cluster, status)))
+        return false
       // Once the restarts have begun, do not wait for members that are down: their data was converted before.
-      return members.length === cluster.nodes.length || hasBegun(cluster, members)
+      return members.length === cluster.nodes.length || anyRunsLowerRelease(cluster, members)
     },
   }
 }
 
+/**
+ * Runs `etcdctl downgrade enable` through one member. Like all steps here, it is a `barrier`: it starts only after all
+ * earlier changes have succeeded on all hosts. `predict` and `after` give the state that a change leads to, for plans.
+ */
 export const enableDowngrade: EtcdStep = {
   name: 'enable the downgrade',
   barrier: true,
   next: ({ cluster }, observed) => {
     const members = healthyMembers(cluster, observed)
     const [first] = members
-    if (first === undefined || isEnabled(cluster, members)) return []
+    if (first === undefined || isDowngradeEnabled(cluster, members)) return []
     const series = minorSeries(cluster.version)
     return [
       {
@@ -47,7 +57,7 @@ export const enableDowngrade: EtcdStep = {
           answered: stderr.trim(),
           next: [`to resume after fixing the cause: ${suggest`upgrade`}`, `to cancel: ${suggest`upgrade --abort`}`],
         }),
-        predict: (before) => withTarget(before, `${series}.0`),
+        predict: (before) => withDowngradeTarget(before, `${series}.0`),
       },
     ]
   },
@@ -79,15 +89,16 @@ export const awaitStorageVersion: EtcdStep = {
               `to cancel the downgrade, which you can then begin again: ${suggest`upgrade ${status.version}`}`,
             ],
           }),
-          after: (now) => withStatus(now, { storageVersion }),
+          after: (hostState) => withStatus(hostState, { storageVersion }),
         }),
       )
   },
 }
 
 /**
- * Ends a downgrade once all members run the higher release again. etcd also accepts this earlier, but the etcdctl of
- * 3.5 lacks the command, and until then every restart can be rolled back.
+ * For a downgrade that the user has taken back: cancels it in etcd if its target is below the inventory's minor
+ * version. This step runs only once all members have the higher release again, although etcd accepts it earlier: the
+ * etcdctl of 3.5 lacks the command, and while the downgrade is enabled, every restart can be rolled back.
  */
 export const cancelDowngrade = cancelStep((target, { version }) => !atLeast(target, minorSeries(version)))
 
@@ -110,7 +121,7 @@ function cancelStep(isDue: (target: string, cluster: Cluster) => boolean): EtcdS
           why: `it keeps the cluster at version ${member.status.downgradeTo}`,
           script: { text: cancel, args: memberAccess(cluster, member.node) },
           timeoutMs,
-          predict: (before) => withTarget(before, undefined),
+          predict: (before) => withDowngradeTarget(before, undefined),
         },
       ]
     },
@@ -129,17 +140,20 @@ function healthyMembers({ nodes }: Cluster, observed: ObservedState): Member[] {
   })
 }
 
-/** The storage version alone proves nothing: it is also the lower one in the first seconds after an upgrade. */
-function isEnabled(cluster: Cluster, members: readonly Member[]): boolean {
+/**
+ * Whether etcd's downgrade is enabled. A low storage version does not prove that: it is also low in the first seconds
+ * after an upgrade.
+ */
+function isDowngradeEnabled(cluster: Cluster, members: readonly Member[]): boolean {
   const target = `${minorSeries(cluster.version)}.0`
-  return hasBegun(cluster, members) || members.some(({ status }) => status.downgradeTo === target)
+  return anyRunsLowerRelease(cluster, members) || members.some(({ status }) => status.downgradeTo === target)
 }
 
 /**
- * The downgrade has begun once a member runs the lower release. That member keeps the cluster version low, even if a
- * leader with 3.5 has ended etcd's downgrade early.
+ * Whether a member runs the lower release already. That member keeps the cluster's version low, even if a leader that
+ * runs 3.5 has ended etcd's downgrade early.
  */
-function hasBegun({ version }: Cluster, members: readonly Member[]): boolean {
+function anyRunsLowerRelease({ version }: Cluster, members: readonly Member[]): boolean {
   return members.some(({ status }) => sameSeries(status.version, version))
 }
 
@@ -147,9 +161,9 @@ function hasFormatOf({ version }: Cluster, status: EndpointStatus): boolean {
   return sameSeries(status.storageVersion ?? status.version, version)
 }
 
-function withTarget(observed: ObservedState, downgradeTo: string | undefined): ObservedState {
+function withDowngradeTarget(observed: ObservedState, downgradeTo: string | undefined): ObservedState {
   return reachedHosts(observed).reduce(
-    (all, [host]) => withHost(all, host, (on) => withStatus(on, { downgradeTo })),
+    (all, [host]) => withHost(all, host, (hostState) => withStatus(hostState, { downgradeTo })),
     observed,
   )
 }

@@ -11,11 +11,11 @@ import { schema } from '#inventory/schema.ts'
 import { editInventory, type Edited } from '#inventory/source/edit.ts'
 import { removeFromSource } from '#inventory/source/remove.ts'
 import { withEdits } from '#inventory/source/with-edits.ts'
-import { translateSettings, type Translation } from './translate-settings.ts'
+import { translateSettings, type SettingsTranslation } from './translate-settings.ts'
 
 /**
- * Sets the release in the inventory, and gives the settings the names that this release uses. `isEdited` is false if
- * code computes these values, so that the user must edit them.
+ * Sets the release in the inventory, and gives the settings the names that this release uses. With `enablesV2`, it also
+ * sets `enable-v2`. `isEdited` is false if code computes these values, so that the user must edit them.
  */
 export async function editRelease(
   session: Editing,
@@ -24,20 +24,23 @@ export async function editRelease(
 ): Promise<{ cluster: Cluster; isEdited: boolean }> {
   const { cluster, edits, removed } = await withRelease(session, release, enablesV2)
   if (edits.length === 0) return { cluster, isEdited: true }
-  const meaning = ({ version, nodes }: Cluster) => [version, nodes.map(({ settings }) => settings)]
+  const versionAndSettings = ({ version, nodes }: Cluster) => [version, nodes.map(({ settings }) => settings)]
   const outcome = await changeInventoryFile(session, {
     edit: (source) => edited(source, { edits, removed }),
+    // Shown if the user must make the edits by hand.
     toMake: [...removed.map((path) => `remove ${pathText(path)}`), ...edits.map(editText)],
+    // The replaced values, which should not remain elsewhere in the file.
     outdated: edits.flatMap(({ from }) => (typeof from === 'string' ? [from] : [])),
-    leadsTo: (other) => isDeepStrictEqual(meaning(other), meaning(cluster)),
+    // Tells whether an edited inventory has the intended result.
+    leadsTo: (other) => isDeepStrictEqual(versionAndSettings(other), versionAndSettings(cluster)),
     ...(beforeWriting && { beforeWriting }),
   })
   return { cluster, isEdited: outcome.kind !== 'computed' }
 }
 
 /**
- * Returns true if the user has since changed the release in the inventory. A computed version does not count, because
- * `upgrade` cannot edit it.
+ * Whether the user has changed the version in the inventory since `upgrade` set it to `release`. A version that code
+ * computes does not count: it differs because `upgrade` could not edit it.
  */
 export async function wasReverted({ cluster }: Pick<Editing, 'cluster'>, release: string): Promise<boolean> {
   const { file, version } = cluster
@@ -46,34 +49,37 @@ export async function wasReverted({ cluster }: Pick<Editing, 'cluster'>, release
   return editInventory(await readText(file), edits).kind === 'edited'
 }
 
-/** Returns the cluster with this release. It rejects settings that the release has under no name. */
+/**
+ * Returns the cluster with this release, and the edits that lead to it. Throws for a setting that the release lacks.
+ */
 export async function withRelease(
   { cluster }: Pick<Editing, 'cluster'>,
   release: string,
   enablesV2 = false,
-): Promise<Translation & { cluster: Cluster }> {
+): Promise<SettingsTranslation & { cluster: Cluster }> {
   const inventory = await declaredValues(cluster)
-  const { edits: ofRelease, removed } = await editsFor(cluster, inventory, release)
-  const edits = [...ofRelease, ...(enablesV2 ? [{ path: ['settings', 'enable-v2'], to: true }] : [])]
+  const { edits: releaseEdits, removed } = await editsFor(cluster, inventory, release)
+  const edits = [...releaseEdits, ...(enablesV2 ? [{ path: ['settings', 'enable-v2'], to: true }] : [])]
   const next = 'correct this, or choose another release'
   return { edits, removed, cluster: editedCluster(cluster.file, withEdits(inventory, edits, removed), next) }
 }
 
-async function editsFor({ file, version }: Cluster, inventory: unknown, release: string): Promise<Translation> {
+async function editsFor({ file, version }: Cluster, inventory: unknown, release: string): Promise<SettingsTranslation> {
   if (release === version) return { edits: [], removed: [] }
   const parsed = schema.parse(inventory)
-  const plain = { edits: [{ path: ['version'], from: parsed.version, to: release }], removed: [] }
+  const versionOnly = { edits: [{ path: ['version'], from: parsed.version, to: release }], removed: [] }
   const exact = parseVersion(release)
-  if (exact === undefined || sameSeries(exact, version)) return plain
+  if (exact === undefined || sameSeries(exact, version)) return versionOnly
   const { edits, removed } = translateSettings(parsed, exact)
-  const whole = { edits: [...plain.edits, ...edits], removed }
-  if (edited(await readText(file), whole).kind === 'edited') return whole
-  // 3.6 accepts both names, so the user need not edit computed settings for it.
-  const { kind } = examineInventory(withEdits(inventory, plain.edits), { file, connects: false })
-  return kind === 'right' ? plain : whole
+  const withSettings = { edits: [...versionOnly.edits, ...edits], removed }
+  if (edited(await readText(file), withSettings).kind === 'edited') return withSettings
+  // Code in the inventory computes the settings, so they cannot be edited. Leave them if they are still valid, as 3.6
+  // accepts both the old and the new names.
+  const { kind } = examineInventory(withEdits(inventory, versionOnly.edits), { file, connects: false })
+  return kind === 'right' ? versionOnly : withSettings
 }
 
-function edited(source: string, { edits, removed }: Translation): Edited {
+function edited(source: string, { edits, removed }: SettingsTranslation): Edited {
   let text = source
   for (const path of removed) {
     const without = removeFromSource(text, path)

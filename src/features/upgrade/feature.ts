@@ -1,5 +1,5 @@
 import { words } from '#base/suggest.ts'
-import { claimRules } from '#observe/claim-rules.ts'
+import { hostRecordRules } from '#observe/claim-rules.ts'
 import type { Feature } from '#session/feature.ts'
 import { addUpgrade } from './cli.ts'
 
@@ -7,7 +7,7 @@ export const upgrade: Feature = {
   commands: [addUpgrade],
   operations: {
     upgrade: {
-      claim: claimRules(
+      claim: hostRecordRules(
         (is) =>
           is.object({
             from: is.version,

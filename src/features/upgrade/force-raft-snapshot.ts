@@ -13,18 +13,21 @@ import { releaseOf } from './upgrade-path.ts'
 import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
 
 /**
- * The stage is reached once every member has a snapshot of its log at raft index `past` or later. Members that already
- * run the next release need none.
+ * The stage of an upgrade that makes each member take a raft snapshot. The next minor version of etcd may crash on old
+ * entries of the raft log, but it does not read entries that a snapshot covers. The stage is reached once every member
+ * that still runs the old version has a snapshot at `minIndex` or later, without data of the v2 API.
  */
-export function snapshotStage(past: bigint, steps: readonly EtcdStep[]): EtcdStage {
+export function snapshotStage(minIndex: bigint, steps: readonly EtcdStep[]): EtcdStage {
   return {
     name: 'every member has a new snapshot of its log',
-    steps: [stopAtV2Content(past), ...steps],
+    steps: [stopAtV2Content(minIndex), ...steps],
     waitUntilReached: true,
     desired: withRunningSettings,
     reached: ({ cluster }, observed) =>
       reachedHosts(observed).every(
-        ([, on]) => runsNext(cluster, on) || !(isBehind(on, past) || hasV2Content(cluster, on)),
+        ([, hostState]) =>
+          runsNextRelease(cluster, hostState) ||
+          !(needsSnapshot(hostState, minIndex) || hasV2Content(cluster, hostState)),
       ),
   }
 }
@@ -39,56 +42,63 @@ export function withRunningSettings(desired: DesiredState, observed: ObservedSta
 }
 
 /** Restarts members with a low `snapshot-count`, which etcd reads only at its start. */
-export function snapshotOften(past: bigint): EtcdStep {
+export function restartWithFrequentSnapshots(minIndex: bigint): EtcdStep {
   return restartStep({
     name: 'snapshots of the log',
-    replaces: (member, on) => [envWithFrequentSnapshots(member, on)],
-    reasonFor: (_, on) =>
-      on.process === undefined || on.process.environment[variable] === frequentCount || !isBehind(on, past)
+    replaces: (member, hostState) => [envWithFrequentSnapshots(member, hostState)],
+    reasonFor: (_, hostState) =>
+      hostState.process === undefined ||
+      hostState.process.environment[snapshotCountVariable] === frequentCount ||
+      !needsSnapshot(hostState, minIndex)
         ? undefined
         : 'its log may have entries that the next release cannot read, so it must take a snapshot',
+    // A plan predicts the state after each change. Add the new setting to that, or it would plan the restart again.
     alter: (change) => ({
       ...change,
       predict: (before) =>
         withHost(change.predict(before), change.host, ({ process }) => ({
-          process: process && { ...process, environment: { ...process.environment, [variable]: frequentCount } },
+          process: process && {
+            ...process,
+            environment: { ...process.environment, [snapshotCountVariable]: frequentCount },
+          },
         })),
     }),
   })
 }
 
 /**
- * Grants leases, which add log entries without changing keys and expire by themselves. Each member without a new
- * snapshot gets its own change, but the leases of the first one usually suffice for all.
+ * Adds enough log entries to trigger a raft snapshot. It grants leases, which change no keys and expire by themselves.
+ * Each member without a new snapshot gets its own change, but the leases of the first one usually suffice for all.
  */
-export function writeEntries(past: bigint): EtcdStep {
+export function writeEntries(minIndex: bigint): EtcdStep {
   return {
     name: 'entries',
+    // Start only after all earlier changes, such as the restarts with a low `snapshot-count`, have succeeded.
     barrier: true,
     next: ({ cluster }, observed) =>
       cluster.nodes.flatMap((node) => {
-        const on = reached(observed, node.name)
-        if (on === undefined || !isHealthy(on) || !isBehind(on, past)) return []
+        const hostState = reached(observed, node.name)
+        if (hostState === undefined || !isHealthy(hostState) || !needsSnapshot(hostState, minIndex)) return []
         return [
           hostChange(node.name, {
             what: 'grant unused leases',
             why: 'members take a snapshot of their log after a number of entries',
             script: {
               text: grantLeases,
-              args: [...memberAccess(cluster, node), clusterOn(cluster, node).paths.data, String(past)],
+              args: [...memberAccess(cluster, node), clusterOn(cluster, node).paths.data, String(minIndex)],
             },
             timeoutMs: 120_000,
-            after: ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, snapshotIndex: past } }),
+            after: ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, snapshotIndex: minIndex } }),
           }),
         ]
       }),
   }
 }
 
-const variable = 'ETCD_SNAPSHOT_COUNT'
+const snapshotCountVariable = 'ETCD_SNAPSHOT_COUNT'
 /**
- * The number is not lower because each snapshot syncs the disk, and busy members keep this setting until their second
- * restart. grant-leases.sh grants twice as many leases.
+ * The temporary `snapshot-count`: a snapshot after every 100 entries, so grant-leases.sh grants 200 leases. It is not
+ * lower because each snapshot syncs the disk, and a member keeps this setting until the upgrade restarts it again.
  */
 const frequentCount = '100'
 
@@ -96,22 +106,27 @@ const frequentCount = '100'
  * Whether the member runs the target's minor version, and so needs no raft snapshot (3.8 writes no `.snap` files). Any
  * patch release counts, because the user may change the target during the upgrade.
  */
-function runsNext(cluster: Cluster, on: ReachedHost): boolean {
-  const release = releaseOf(cluster, on)
+function runsNextRelease(cluster: Cluster, hostState: ReachedHost): boolean {
+  const release = releaseOf(cluster, hostState)
   return release !== undefined && sameSeries(release, cluster.version)
 }
 
-function isBehind({ upgrade }: ReachedHost, past: bigint): boolean {
-  return (upgrade?.snapshotIndex ?? 0n) < past
+/** `upgrade.snapshotIndex` is the index of the member's newest raft snapshot, as read from its data directory. */
+function needsSnapshot({ upgrade }: ReachedHost, minIndex: bigint): boolean {
+  return (upgrade?.snapshotIndex ?? 0n) < minIndex
 }
 
 /**
  * Appends the setting to the host's current file, in which the last line wins. The desired file is not used, because
  * the inventory may have settings for the next release.
  */
-function envWithFrequentSnapshots({ env }: DesiredMember, on: ReachedHost): DesiredFile {
+function envWithFrequentSnapshots({ env }: DesiredMember, hostState: ReachedHost): DesiredFile {
   const { path, mode, owner, group } = env
-  return textFile(path, `${on.files.get(path)?.text ?? ''}${variable}=${frequentCount}\n`, { mode, owner, group })
+  return textFile(path, `${hostState.files.get(path)?.text ?? ''}${snapshotCountVariable}=${frequentCount}\n`, {
+    mode,
+    owner,
+    group,
+  })
 }
 
 const grantLeases = shellFile(import.meta.url, './grant-leases.sh')

@@ -9,22 +9,27 @@ import type { JoinRules } from '#session/operation/recorded.ts'
 import type { Session } from '#session/session.ts'
 import { withRelease } from './edit-release.ts'
 import { upgradeProbe } from './probe.ts'
-import { wayRecorded, type UpgradePath } from './upgrade-path.ts'
+import { recordedUpgradePath, type UpgradePath } from './upgrade-path.ts'
 
-/** A member that joins during an upgrade gets a release that the others run. The resumed upgrade then changes it. */
+/**
+ * The rules for a member that joins during an unfinished upgrade. It gets a release that other members run, and the
+ * resumed upgrade then upgrades it. `others` is the state of the hosts of these members.
+ */
 export async function joiningUpgrade(
   session: Session,
   record: OperationRecord,
   others: ObservedState,
 ): Promise<JoinRules> {
-  const way = wayRecorded(record)
-  const version = releaseToJoin(way, others) ?? session.cluster.version
+  const upgradePath = recordedUpgradePath(record)
+  const version = releaseToJoin(upgradePath, others) ?? session.cluster.version
+  // `translated` has the settings under their names in that release. `applied` is the inventory as it was last applied.
   const [{ cluster: translated }, { cluster: applied }] = await Promise.all([
     withRelease(session, version),
     appliedCluster(session.cluster, await session.state.openPki()),
   ])
-  // A file or folder in the inventory may have only the new release by now.
+  // If `binaries` is a local file or directory, it may have only the new release by now, so use the last applied value.
   const { binaries } = version !== session.cluster.version && applied.version === version ? applied : session.cluster
+  // The join works with this cluster instead of the inventory's, which already names the target of the upgrade.
   const clusterDuring = (cluster: Cluster): Cluster => ({
     ...cluster,
     version,
@@ -36,25 +41,29 @@ export async function joiningUpgrade(
   })
   return {
     change: { mixesReleases: true, probes: [upgradeProbe], clusterDuring },
-    ...(way.downgrade !== undefined && !atLeast(version, '3.6') && { add: (step) => [afterDowngradeCheck(step)] }),
+    // `add` wraps the step that adds the member to etcd's member list.
+    ...(upgradePath.downgrade !== undefined &&
+      !atLeast(version, '3.6') && { add: (step) => [afterDowngradeCheck(step)] }),
     note: (name) => `${name} joins with etcd ${version}, which other members run`,
   }
 }
 
 /**
- * A new member may have to replay the whole log. In an upgrade, the next release can fail on old entries. In a
- * downgrade, the lower release stops at the entry that once raised the cluster's version.
+ * Chooses the lowest running release in an upgrade, and the highest in a downgrade, because a new member may have to
+ * replay the whole raft log. In an upgrade, the next release can fail on old entries. In a downgrade, the lower release
+ * stops at the entry that once raised the cluster's version.
  */
 function releaseToJoin({ from, to, downgrade }: UpgradePath, others: ObservedState): string | undefined {
   const running = reachedHosts(others)
-    .flatMap(([, on]) => (isHealthy(on) ? (on.etcd?.status?.version ?? []) : []))
+    .flatMap(([, hostState]) => (isHealthy(hostState) ? (hostState.etcd?.status?.version ?? []) : []))
     .filter((version) => sameSeries(version, from) || sameSeries(version, to))
   return running.toSorted(compareVersions).at(downgrade === undefined ? 0 : -1)
 }
 
 /**
- * etcd 3.5 neither shows a downgrade nor has a command to end it. Its leader ends it within five seconds, but only while
- * all members answer, which a new one does not.
+ * Waits 8 s before a member is added, so that the leader can end a finished downgrade. etcd 3.5 neither shows a
+ * downgrade nor has a command to end it. Its leader ends it within five seconds, but only while all members answer,
+ * which a new one does not.
  */
 function afterDowngradeCheck(add: EtcdStep): EtcdStep {
   return {

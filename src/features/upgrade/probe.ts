@@ -16,7 +16,7 @@ declare module '../../observe/state.ts' {
 export interface ObservedUpgrade {
   /** The last index in the newest snapshot of the raft log: at its start, a member reads no entries before it. */
   snapshotIndex: bigint
-  /** The first keys, users and roles of the v2 API in that snapshot. Read only on the way to 3.6. */
+  /** The first keys, users and roles of the v2 API in that snapshot. Read only for an upgrade to 3.6. */
   v2Content?: readonly string[]
   /** The release whose binaries are on the host, but not installed yet; `partly` if the upload is incomplete. */
   waiting: string | undefined
@@ -26,6 +26,7 @@ export interface ObservedUpgrade {
   freeKiB: number
 }
 
+/** The script that reads `ObservedUpgrade` on a host. `nextDir` is where new binaries wait until they are installed. */
 export function upgradeProbe(cluster: HostCluster): ParsedProbe {
   const { etcd, nextDir, stateDir } = layoutOf(cluster)
   const readsV2 = minorSeries(cluster.version) === '3.6' ? 'yes' : ''
@@ -36,6 +37,9 @@ export function upgradeProbe(cluster: HostCluster): ParsedProbe {
   }
 }
 
+/**
+ * Parses the script's lines, which have the form `NAME VALUE`. A snapshot's file is named `TERM-INDEX.snap`, in hex.
+ */
 export function readUpgrade(output: ProbeOutput): ObservedUpgrade {
   const words = output.stdout.split('\n').map((line) => line.split(' '))
   const valuesOf = (name: string): string[] => words.flatMap(([word, value = '']) => (word === name ? [value] : []))

@@ -6,7 +6,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { isHealthy } from '#observe/members.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { missingOf, nameOf, sumsArguments } from '#steps/binaries.ts'
+import { binariesToPush, binaryName, sumsArguments } from '#steps/binaries.ts'
 import { changeEach, type HostChange } from '#steps/host-change.ts'
 
 /**
@@ -15,31 +15,34 @@ import { changeEach, type HostChange } from '#steps/host-change.ts'
  */
 export const stageBinaries: EtcdStep = {
   name: 'next binaries',
+  // The controller must have the binaries ready for this step.
   inputs: { binaries: true },
   next: (desired, observed) =>
-    changeEach(observed, (on, host) => {
+    changeEach(observed, (hostState, host) => {
       const { cluster } = desired
-      const { waiting, installed } = on.upgrade ?? {}
+      const { waiting: stagedVersion, installed } = hostState.upgrade ?? {}
+      // `installed` is what the etcd binary reports. The pushed version is what etcd-deploy has recorded as installed.
       const isInUse = installed === cluster.version
-      const isPushed = pushedVersion(cluster, on) === cluster.version
+      const isRecorded = pushedVersion(cluster, hostState) === cluster.version
       const desiredFiles = desired.members.get(host)?.binaries ?? []
       // Missing or damaged binaries may be the cause why a member is unhealthy.
-      const isBroken = !isHealthy(on) && missingOf(cluster, on, desiredFiles).length > 0
-      if (isInUse && isPushed && !isBroken) return waiting === undefined ? undefined : removeStaged(cluster)
-      if (waiting === cluster.version) return isInUse && !isPushed ? installRemaining(cluster) : undefined
-      return desiredFiles.length === 0 ? undefined : push(cluster, on, desiredFiles)
+      const isBroken = !isHealthy(hostState) && binariesToPush(cluster, hostState, desiredFiles).length > 0
+      // Nothing is needed on this host, so only clean up. Returning undefined means that the host gets no change.
+      if (isInUse && isRecorded && !isBroken) return stagedVersion === undefined ? undefined : removeStaged(cluster)
+      if (stagedVersion === cluster.version) return isInUse && !isRecorded ? installRemaining(cluster) : undefined
+      return desiredFiles.length === 0 ? undefined : push(cluster, hostState, desiredFiles)
     }),
 }
 
 function push(cluster: Cluster, { upgrade }: ReachedHost, desiredFiles: readonly DesiredFile[]): HostChange {
   const { nextDir } = layoutOf(cluster)
   return {
-    what: `push ${desiredFiles.map(nameOf).join(', ')} ${cluster.version} beside those in use`,
+    what: `push ${desiredFiles.map(binaryName).join(', ')} ${cluster.version} beside those in use`,
     why: `the host has etcd ${upgrade?.installed ?? 'of another release'}`,
     script: {
       text: pushNext,
       args: [nextDir, ...sumsArguments(cluster, desiredFiles)],
-      files: desiredFiles.map((file) => ({ ...file, path: `${nextDir}/${nameOf(file)}` })),
+      files: desiredFiles.map((file) => ({ ...file, path: `${nextDir}/${binaryName(file)}` })),
     },
     timeoutMs: 600_000,
     after: nowWaiting(cluster.version),
@@ -69,6 +72,7 @@ function installRemaining(cluster: Cluster): HostChange {
   }
 }
 
+/** Predicts the host's state after a change, for plans: `waiting` is the version of the staged binaries, if any. */
 function nowWaiting(waiting: string | undefined): HostChange['after'] {
   return ({ upgrade }) => ({ upgrade: upgrade && { ...upgrade, waiting } })
 }

@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util'
 
-import { flags, hasFlag, type Flag } from '#etcd/settings/flags.ts'
+import { flags, hasFlag, type Flag } from '#etcd/releases/flags.ts'
 import { gateEntries } from '#etcd/settings/setting-values.ts'
 import type { InventoryEdit } from '#inventory/source/edit.ts'
 
 type Values = Readonly<Record<string, unknown>>
 
-export interface Translation {
+export interface SettingsTranslation {
   /** Paths of the settings to remove, before the edits are made. */
   removed: string[][]
   edits: InventoryEdit[]
@@ -19,13 +19,17 @@ export interface Translation {
 export function translateSettings(
   { settings = {}, nodes }: { settings?: Values; nodes: Readonly<Record<string, { settings?: Values }>> },
   release: string,
-): Translation {
+): SettingsTranslation {
   const common = translated(settings, release)
   const all = [
     difference(['settings'], settings, common),
-    ...Object.entries(nodes).map(([name, { settings: own = {} }]) => {
-      const merged = translated({ ...settings, ...own }, release)
-      return difference(['nodes', name, 'settings'], own, ofNode(translated(own, release), common, merged))
+    ...Object.entries(nodes).map(([name, { settings: nodeSettings = {} }]) => {
+      const merged = translated({ ...settings, ...nodeSettings }, release)
+      return difference(
+        ['nodes', name, 'settings'],
+        nodeSettings,
+        effectiveNodeSettings(translated(nodeSettings, release), common, merged),
+      )
     }),
   ]
   return { removed: all.flatMap(({ removed }) => removed), edits: all.flatMap(({ edits }) => edits) }
@@ -41,6 +45,7 @@ function translated(settings: Values, release: string): Values {
   for (const [oldName, flag] of experimental) {
     const newName = flag.gate ?? flag.renamedTo
     if (newName === undefined) continue
+    // The successor is either a flag or a feature gate. Use it if the release has it, and otherwise the old name.
     const [holder, newFlag] = flag.gate === undefined ? [values, newName] : [gates, gatesFlag]
     if (hasFlag(flags[newFlag as keyof typeof flags], release)) move(values, oldName, holder, newName)
     else if (hasFlag(flag, release)) move(holder, newName, values, oldName)
@@ -55,15 +60,23 @@ function move(from: Map<string, unknown>, name: string, to: Map<string, unknown>
   from.delete(name)
 }
 
-/** The feature gates of a node replace all common ones, while each experimental flag replaces only itself. */
-function ofNode(own: Values, common: Values, merged: Values): Values {
+/**
+ * Returns a node's translated settings. A node's `feature-gates` replaces all common gates, while each experimental
+ * flag replaces only itself, so the node's effective values must be spelled out.
+ */
+function effectiveNodeSettings(nodeSettings: Values, common: Values, merged: Values): Values {
+  // A common flag whose gate the node has dropped must get its default back. Only one of these gates is on by default.
   const defaults = experimental
     .filter(([name, { gate }]) => gate !== undefined && name in common && !(name in merged))
     .map(([name, { gate }]) => [name, gate === 'TxnModeWriteWithSharedBuffer'] as const)
-  return { ...own, ...Object.fromEntries(defaults), ...(gatesFlag in own && { [gatesFlag]: merged[gatesFlag] }) }
+  return {
+    ...nodeSettings,
+    ...Object.fromEntries(defaults),
+    ...(gatesFlag in nodeSettings && { [gatesFlag]: merged[gatesFlag] }),
+  }
 }
 
-function difference(path: readonly string[], before: Values, after: Values): Translation {
+function difference(path: readonly string[], before: Values, after: Values): SettingsTranslation {
   const isChanged = (name: string): boolean => !isDeepStrictEqual(before[name], after[name])
   const changedIn = (values: Values): string[] => Object.keys(values).filter(isChanged)
   return {

@@ -10,51 +10,78 @@ import { pushedVersion } from '#observe/pushed-binaries.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { argumentsReader } from '#session/operation/arguments.ts'
 
+/**
+ * The releases between which an upgrade or a downgrade leads. It is saved in the operation record, to resume from.
+ *
+ * There are two ways back to the previous minor version (a "series"). A rollback reverses an unfinished upgrade, while
+ * a member still runs the old version. A downgrade is etcd's own procedure, for a cluster that has left that version.
+ */
 export interface UpgradePath {
   /** The oldest release that a member runs; for a downgrade, the higher one. */
   from: string
   to: string
-  /** Raft index up to which the next minor version may be unable to read the log. */
+  /**
+   * Raft index up to which the next minor version may be unable to read the log. Each member must first take a raft
+   * snapshot past it.
+   */
   past?: bigint
-  /** Set if the operation began as a downgrade to the previous minor version, not as the rollback of an upgrade. */
+  /**
+   * Set if the operation began as a downgrade to the previous minor version, not as the rollback of an upgrade. It
+   * becomes `cancelled` if the user then goes back to the higher version.
+   */
   downgrade?: 'begun' | 'cancelled'
 }
 
-/** Returns the upgrade to the cluster's version, or undefined if every member runs it. */
-export function wayTo(cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
+/** Returns the path to the version in the inventory, or undefined if every member runs it. */
+export function upgradePathTo(cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
   const to = cluster.version
-  const releases = reachedHosts(observed).flatMap(([, on]) => releaseOf(cluster, on) ?? [])
+  const releases = reachedHosts(observed).flatMap(([, hostState]) => releaseOf(cluster, hostState) ?? [])
   const [from = to] = releases.toSorted(compareVersions)
   if (releases.every((each) => each === to)) return undefined
-  const higher = releases.find((each) => needsDowngrade(each, to))
-  if (higher !== undefined) return { from: higher, to, downgrade: 'begun' }
-  return { from, to, ...(needsFreshSnapshots(from, to) ? { past: lastEntry(observed) } : {}) }
+  const releaseToDowngrade = releases.find((each) => needsDowngrade(each, to))
+  if (releaseToDowngrade !== undefined) return { from: releaseToDowngrade, to, downgrade: 'begun' }
+  return { from, to, ...(needsFreshSnapshots(from, to) ? { past: highestRaftIndex(observed) } : {}) }
 }
 
 /**
- * Changes the target of an unfinished upgrade to the cluster's version: another patch release, or back to the previous
- * minor version. Returns undefined if etcd does not support this.
+ * Changes the target of an unfinished upgrade to the version in the inventory: another patch release, or back to the
+ * previous minor version. Returns undefined if etcd does not support this.
  */
-export function turned(way: UpgradePath, cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
+export function retargetedUpgradePath(
+  upgradePath: UpgradePath,
+  cluster: Cluster,
+  observed: ObservedState,
+): UpgradePath | undefined {
   const to = cluster.version
-  if (!sameSeries(to, way.to) && !(sameSeries(to, way.from) && mayGoBack(way, observed))) return undefined
-  if (way.downgrade !== undefined) {
+  if (!sameSeries(to, upgradePath.to) && !(sameSeries(to, upgradePath.from) && mayGoBack(upgradePath, observed)))
+    return undefined
+  if (upgradePath.downgrade !== undefined) {
     // Cancelling a downgrade needs no raft snapshots, because the higher release has already run on these logs.
-    const from = sameSeries(to, way.to) ? way.from : way.to
+    const from = sameSeries(to, upgradePath.to) ? upgradePath.from : upgradePath.to
     return { from, to, downgrade: needsDowngrade(from, to) ? 'begun' : 'cancelled' }
   }
-  // For the same minor version, the index from the beginning is still right. Otherwise it is read again.
-  const { past } = sameSeries(to, way.to) ? way : (wayTo(cluster, observed) ?? {})
-  return { from: to === way.from ? way.to : way.from, to, ...(past === undefined ? {} : { past }) }
+  // If the target keeps its minor version, the recorded raft index is still right. Otherwise read it again.
+  const { past } = sameSeries(to, upgradePath.to) ? upgradePath : (upgradePathTo(cluster, observed) ?? {})
+  return {
+    from: to === upgradePath.from ? upgradePath.to : upgradePath.from,
+    to,
+    ...(past === undefined ? {} : { past }),
+  }
 }
 
-/** A rollback needs a member of the old release: once a repair has removed the last, etcd raises the cluster's version. */
+/**
+ * Returns the record to resume, which changes only for a rollback that is no longer possible. Once the last member with
+ * the old release is removed, etcd raises the cluster's version. Then the rollback becomes a downgrade, or is refused.
+ */
 export function recordToResume(cluster: Cluster, recorded: OperationRecord, observed: ObservedState): OperationRecord {
-  const { from, to, downgrade } = wayRecorded(recorded)
+  const { from, to, downgrade } = recordedUpgradePath(recorded)
   const isRollback = downgrade === undefined && !atLeast(to, minorSeries(from))
-  const releases = cluster.nodes.map(({ name }) => reached(observed, name)).map((on) => on && releaseOf(cluster, on))
+  const releases = cluster.nodes
+    .map(({ name }) => reached(observed, name))
+    .map((hostState) => hostState && releaseOf(cluster, hostState))
+  // A member whose release is unknown may still run the old one.
   if (!isRollback || releases.some((release) => release === undefined || sameSeries(release, to))) return recorded
-  if (needsDowngrade(from, to)) return { ...recorded, args: wayArguments({ from, to, downgrade: 'begun' }) }
+  if (needsDowngrade(from, to)) return { ...recorded, args: upgradePathArguments({ from, to, downgrade: 'begun' }) }
   throw refusedError({
     code: 'cannot-resume',
     message: `the rollback to ${to} cannot resume: no member runs etcd ${minorSeries(to)} any more`,
@@ -63,7 +90,10 @@ export function recordToResume(cluster: Cluster, recorded: OperationRecord, obse
   })
 }
 
-/** The data keeps the previous minor version's format while any member runs it. Only members that answer count. */
+/**
+ * Whether a rollback is possible: the data keeps the previous minor version's format while any member runs that
+ * version. Only members that answer count.
+ */
 function mayGoBack({ from }: UpgradePath, observed: ObservedState): boolean {
   return reachedHosts(observed).some(
     ([, { etcd }]) => etcd?.status !== undefined && sameSeries(etcd.status.version, from),
@@ -77,22 +107,22 @@ const upgradeArgs = argumentsReader({
   downgrade: z.literal(['begun', 'cancelled']),
 })
 
-export function wayRecorded(record: Pick<OperationRecord, 'args'>): UpgradePath {
+export function recordedUpgradePath(record: Pick<OperationRecord, 'args'>): UpgradePath {
   const { from = '', to = '', past, downgrade } = upgradeArgs(record)
   return { from, to, ...(past !== undefined && { past: BigInt(past) }), ...(downgrade && { downgrade }) }
 }
 
 /** Converts an upgrade to the arguments of its operation record. */
-export function wayArguments({ past, ...way }: UpgradePath): OperationRecord['args'] {
-  return { ...way, ...(past === undefined ? {} : { past: String(past) }) }
+export function upgradePathArguments({ past, ...upgradePath }: UpgradePath): OperationRecord['args'] {
+  return { ...upgradePath, ...(past === undefined ? {} : { past: String(past) }) }
 }
 
-function lastEntry(observed: ObservedState): bigint {
-  const indexes = reachedHosts(observed).map(([, on]) => on.etcd?.status?.raftIndex ?? 0n)
+function highestRaftIndex(observed: ObservedState): bigint {
+  const indexes = reachedHosts(observed).map(([, hostState]) => hostState.etcd?.status?.raftIndex ?? 0n)
   return indexes.reduce((highest, each) => (each > highest ? each : highest), 0n)
 }
 
 /** Returns the release that a member runs, or else the installed one. */
-export function releaseOf(cluster: Cluster, on: ReachedHost): string | undefined {
-  return on.etcd?.status?.version ?? on.upgrade?.installed ?? pushedVersion(cluster, on)
+export function releaseOf(cluster: Cluster, hostState: ReachedHost): string | undefined {
+  return hostState.etcd?.status?.version ?? hostState.upgrade?.installed ?? pushedVersion(cluster, hostState)
 }

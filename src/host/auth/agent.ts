@@ -5,30 +5,34 @@ import ssh2 from 'ssh2'
 
 import { keyType } from '../known-hosts/entries.ts'
 
+/** A key that the SSH agent holds. */
 export interface AgentKey {
   /** The public key, in the binary form that its `.pub` file encodes. */
   blob: Buffer
   comment: string
-  /** Not set for FIDO keys and certificates, which ssh2 cannot use. */
+  /** Undefined for FIDO keys and certificates, which the ssh2 library cannot use. */
   key: ParsedKey | undefined
   type: string
 }
 
 /** Lists the agent's keys in the agent's order. Rejects if the agent does not answer. */
 export async function agentKeys(socketPath: string): Promise<AgentKey[]> {
+  // A message of the agent protocol has its length in four bytes, then its type in one.
   const answer = await ask(socketPath, Buffer.from([0, 0, 0, 1, requestIdentities]))
   const keys: AgentKey[] = []
   if (answer[0] !== identitiesAnswer || answer.length < 5) throw new Error('its answer is not a list of keys')
-  let at = 5
-  const field = (): Buffer => {
-    const end = at + 4 + (at + 4 <= answer.length ? answer.readUInt32BE(at) : Infinity)
+  // The type is followed by the number of keys in four bytes. Each key has two fields, each preceded by its length.
+  let offset = 5
+  const readField = (): Buffer => {
+    const end = offset + 4 + (offset + 4 <= answer.length ? answer.readUInt32BE(offset) : Infinity)
     if (end > answer.length) throw new Error('its list of keys is incomplete')
-    const bytes = answer.subarray(at + 4, end)
-    at = end
+    const bytes = answer.subarray(offset + 4, end)
+    offset = end
     return bytes
   }
-  for (let left = answer.readUInt32BE(1); left > 0; left--) {
-    const [blob, comment] = [field(), field().toString()]
+  for (let remaining = answer.readUInt32BE(1); remaining > 0; remaining--) {
+    const blob = readField()
+    const comment = readField().toString()
     const parsed: ParsedKey | ParsedKey[] | Error = ssh2.utils.parseKey(blob)
     const key = parsed instanceof Error ? undefined : [parsed].flat()[0]
     keys.push({ blob, comment, key, type: keyType(blob) ?? 'unknown' })
@@ -36,7 +40,10 @@ export async function agentKeys(socketPath: string): Promise<AgentKey[]> {
   return keys
 }
 
-/** An agent with a single key. With the whole agent, ssh2 would offer all its keys until sshd disconnects. */
+/**
+ * Presents a single key of the SSH agent to ssh2. Given the whole agent, ssh2 would offer all its keys, until sshd
+ * disconnects after too many.
+ */
 export class OneKey extends ssh2.BaseAgent<ParsedKey> {
   /** The server accepted the key, and the agent signed. */
   hasSigned = false
@@ -72,14 +79,15 @@ export class OneKey extends ssh2.BaseAgent<ParsedKey> {
 
 const requestIdentities = 11
 const identitiesAnswer = 12
-const patienceMs = 5000
+const answerTimeoutMs = 5000
 /** The limit of OpenSSH's own client. */
 const maxAnswerBytes = 256 * 1024
 
+/** Sends one request to the agent. Returns the answer without its four bytes of length. */
 async function ask(socketPath: string, request: Buffer): Promise<Buffer> {
   const socket = connect(socketPath)
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>()
-  const patience = setTimeout(() => reject(new Error(`no answer within ${patienceMs / 1000} s`)), patienceMs)
+  const timer = setTimeout(() => reject(new Error(`no answer within ${answerTimeoutMs / 1000} s`)), answerTimeoutMs)
   let answer = Buffer.alloc(0)
   socket.on('data', (chunk) => {
     answer = Buffer.concat([answer, chunk])
@@ -93,7 +101,7 @@ async function ask(socketPath: string, request: Buffer): Promise<Buffer> {
   try {
     return await promise
   } finally {
-    clearTimeout(patience)
+    clearTimeout(timer)
     socket.destroy()
   }
 }

@@ -7,74 +7,77 @@ import type { SecretSource } from '#inventory/model.ts'
  */
 export interface FirstTries {
   /** Waits while another host tries the password for the first time. */
-  turn(use: Use, source: SecretSource, host: string): Promise<Turn>
+  turn(use: PasswordUse, source: SecretSource, host: string): Promise<Turn>
   /** If the password must not be tried on this host, returns the host that refused it. Does not wait. */
-  refusedAt(use: Use, source: SecretSource, host: string): string | undefined
+  refusedAt(use: PasswordUse, source: SecretSource, host: string): string | undefined
 }
 
-export type Use = 'login' | 'sudo'
+export type PasswordUse = 'login' | 'sudo'
 
-export type Turn = { kind: 'refused'; at: string } | { kind: 'try'; end: (outcome: Outcome) => void }
+/**
+ * `refused`: do not try the password, as the host `at` has refused it. `try`: try it, then report the outcome to `end`.
+ */
+export type Turn = { kind: 'refused'; at: string } | { kind: 'try'; end: (outcome: PasswordOutcome) => void }
 
 /** `unknown` means that the login ended before the host accepted or refused the password. */
-export type Outcome = 'right' | 'wrong' | 'unknown'
+export type PasswordOutcome = 'right' | 'wrong' | 'unknown'
 
-export function firstTries(patienceMs = defaultPatienceMs): FirstTries {
-  const all = new Map<string, Shared>()
-  const sharedBy = (use: Use, source: SecretSource): Shared => {
+export function firstTries(maxWaitMs = defaultMaxWaitMs): FirstTries {
+  const resultsByPassword = new Map<string, PasswordResults>()
+  const resultsFor = (use: PasswordUse, source: SecretSource): PasswordResults => {
     const key = JSON.stringify([use, source])
-    const shared = all.get(key) ?? { isTaken: false, refusedBy: new Set(), trying: undefined }
-    all.set(key, shared)
-    return shared
+    const results = resultsByPassword.get(key) ?? { isAccepted: false, refusedBy: new Set(), firstTry: undefined }
+    resultsByPassword.set(key, results)
+    return results
   }
   return {
-    refusedAt: (use, source, host) => refusedAt(sharedBy(use, source), host),
+    refusedAt: (use, source, host) => refusedAt(resultsFor(use, source), host),
     async turn(use, source, host) {
-      const shared = sharedBy(use, source)
+      const results = resultsFor(use, source)
       for (;;) {
-        const at = refusedAt(shared, host)
-        if (at !== undefined) return { kind: 'refused', at }
-        if (shared.isTaken) return { kind: 'try', end: (outcome) => learn(shared, host, outcome) }
-        if (shared.trying === undefined) return { kind: 'try', end: beginTry(shared, host, patienceMs) }
-        await shared.trying
+        const refusingHost = refusedAt(results, host)
+        if (refusingHost !== undefined) return { kind: 'refused', at: refusingHost }
+        if (results.isAccepted) return { kind: 'try', end: (outcome) => recordOutcome(results, host, outcome) }
+        if (results.firstTry === undefined) return { kind: 'try', end: beginTry(results, host, maxWaitMs) }
+        await results.firstTry
       }
     },
   }
 }
 
 /** Hosts refuse a password within this time, unless sudo waits minutes for an unreachable directory service. */
-const defaultPatienceMs = 10_000
+const defaultMaxWaitMs = 10_000
 
 /** The results of one password on all hosts. */
-interface Shared {
-  isTaken: boolean
+interface PasswordResults {
+  isAccepted: boolean
   refusedBy: Set<string>
   /** The first try, while it is in progress. */
-  trying: Promise<void> | undefined
+  firstTry: Promise<void> | undefined
 }
 
-function refusedAt({ isTaken, refusedBy }: Shared, host: string): string | undefined {
+function refusedAt({ isAccepted, refusedBy }: PasswordResults, host: string): string | undefined {
   if (refusedBy.has(host)) return host
   // If another host accepted the password, a refusal concerns only the host that refused it
-  return isTaken ? undefined : [...refusedBy][0]
+  return isAccepted ? undefined : [...refusedBy][0]
 }
 
-function learn(shared: Shared, host: string, outcome: Outcome): void {
-  if (outcome === 'right') shared.isTaken = true
-  if (outcome === 'wrong') shared.refusedBy.add(host)
+function recordOutcome(results: PasswordResults, host: string, outcome: PasswordOutcome): void {
+  if (outcome === 'right') results.isAccepted = true
+  if (outcome === 'wrong') results.refusedBy.add(host)
 }
 
-function beginTry(shared: Shared, host: string, patienceMs: number): (outcome: Outcome) => void {
+function beginTry(results: PasswordResults, host: string, maxWaitMs: number): (outcome: PasswordOutcome) => void {
   const { promise, resolve } = Promise.withResolvers<void>()
-  const passOn = (): void => {
-    if (shared.trying === promise) shared.trying = undefined
+  const letNextHostTry = (): void => {
+    if (results.firstTry === promise) results.firstTry = undefined
     resolve()
   }
-  const patience = setTimeout(passOn, patienceMs)
-  shared.trying = promise
+  const timer = setTimeout(letNextHostTry, maxWaitMs)
+  results.firstTry = promise
   return (outcome) => {
-    clearTimeout(patience)
-    learn(shared, host, outcome)
-    passOn()
+    clearTimeout(timer)
+    recordOutcome(results, host, outcome)
+    letNextHostTry()
   }
 }

@@ -20,34 +20,37 @@ const maxOffers = 5
 
 export async function readOffers(target: SshTarget, reveal: RevealSecret): Promise<KeyOffers> {
   const notes: string[] = []
-  const socket = socketOf(target.agent)
-  const held = socket === undefined ? [] : await listed(socket, notes)
-  const identities = await readIdentities(target, held, reveal)
+  const socket = agentSocketPath(target.agent)
+  const keysInAgent = socket === undefined ? [] : await listKeysOrNote(socket, notes)
+  const identities = await readIdentities(target, keysInAgent, reveal)
   const offers: KeyOffer[] = []
   for (const identity of identities) {
     if (identity.kind === 'unusable') notes.push(`key ${identity.file}: ${identity.why}`)
     else if (identity.kind === 'key')
       offers.push({ name: `key ${identity.file} (${identity.key.type})`, key: identity.key })
-    else if (socket !== undefined) offers.push(...ofAgent(socket, identity.key, `key ${identity.file} in the agent`))
+    else if (socket !== undefined)
+      offers.push(...agentOffers(socket, identity.key, `key ${identity.file} in the agent`))
   }
-  const others = held.filter(({ blob }) => !offers.some(({ key }) => key.getPublicSSH().equals(blob)))
-  if (target.identitiesOnly === true && others.length > 0)
-    notes.push(`agent ${socket}: ${count(others.length, 'key')} not offered, because IdentitiesOnly is set`)
-  else for (const key of others) offers.push(...ofAgent(socket ?? '', key, `key "${key.comment}" of the agent`, notes))
-  const left = offers.splice(maxOffers)
-  if (left.length > 0)
+  const otherAgentKeys = keysInAgent.filter(({ blob }) => !offers.some(({ key }) => key.getPublicSSH().equals(blob)))
+  if (target.identitiesOnly === true && otherAgentKeys.length > 0)
+    notes.push(`agent ${socket}: ${count(otherAgentKeys.length, 'key')} not offered, because IdentitiesOnly is set`)
+  else
+    for (const key of otherAgentKeys)
+      offers.push(...agentOffers(socket ?? '', key, `key "${key.comment}" of the agent`, notes))
+  const omitted = offers.splice(maxOffers)
+  if (omitted.length > 0)
     notes.push(
-      `${count(left.length, 'more key')} not offered, because sshd disconnects after too many (MaxAuthTries): set the right one in ssh.key`,
+      `${count(omitted.length, 'more key')} not offered, because sshd disconnects after too many (MaxAuthTries): set the right one in ssh.key`,
     )
   return { offers, notes, identities }
 }
 
-function socketOf(agent: SshTarget['agent']): string | undefined {
+function agentSocketPath(agent: SshTarget['agent']): string | undefined {
   const socket = agent === 'SSH_AUTH_SOCK' ? process.env['SSH_AUTH_SOCK'] : agent
   return typeof socket === 'string' && socket !== '' ? expandHome(socket) : undefined
 }
 
-async function listed(socket: string, notes: string[]): Promise<AgentKey[]> {
+async function listKeysOrNote(socket: string, notes: string[]): Promise<AgentKey[]> {
   try {
     const keys = await agentKeys(socket)
     if (keys.length === 0) notes.push(`agent ${socket}: it holds no keys`)
@@ -58,7 +61,7 @@ async function listed(socket: string, notes: string[]): Promise<AgentKey[]> {
   }
 }
 
-function ofAgent(agent: string, { key, type }: AgentKey, name: string, notes: string[] = []): KeyOffer[] {
+function agentOffers(agent: string, { key, type }: AgentKey, name: string, notes: string[] = []): KeyOffer[] {
   if (key !== undefined) return [{ name: `${name} (${type})`, agent, key }]
   notes.push(`${name} (${type}): the ssh2 library cannot use it: set ${byOpenSsh}`)
   return []

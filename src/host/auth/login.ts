@@ -2,113 +2,131 @@ import type { AnyAuthMethod } from 'ssh2'
 
 import { DeployError } from '#base/errors.ts'
 import type { SshTarget } from '#inventory/model.ts'
-import type { Outcome } from './first-tries.ts'
+import type { PasswordOutcome } from './first-tries.ts'
 import { loginAdvice } from './login-advice.ts'
-import { loginWays, type LoginMeans, type Progress, type Way } from './login-ways.ts'
+import { loginMethods, type LoginMeans, type LoginProgress, type LoginMethod } from './login-methods.ts'
 
 /** Tries the authentication methods one after the other and records each result. */
 export interface Login {
   /**
-   * Returns the next method that the server accepts, or false after the last. `partial`: the last one succeeded, but
-   * another is required.
+   * Returns the next method to try, or false after the last. ssh2 calls it at the start, and after each method that has
+   * not completed the login. `allowedMethods`: the server's list, or null if it is unknown. `partial`: the last method
+   * succeeded, but another is required.
    */
-  next(accepted: readonly string[] | null, partial: boolean): Promise<AnyAuthMethod | false>
-  /** Resolves if the server asks a question that cannot be answered. */
+  next(allowedMethods: readonly string[] | null, partial: boolean): Promise<AnyAuthMethod | false>
+  /** Resolves if the server prompts for something that nobody can answer, so that the caller can end the login. */
   gaveUp: Promise<void>
   /** Must be called at the end of every login, successful or not. */
   over(hasSucceeded: boolean): void
+  /** Returns the error for a login in which no method has succeeded. `where` names the address. */
   failure(where: string, reason?: string): Promise<DeployError>
 }
 
+/** Starts one SSH login with ssh2. `means` has the keys and passwords that may be tried. */
 export function login(target: SshTarget, means: LoginMeans): Login {
+  // What was tried or skipped, in words, for the error if the login fails.
   const tried: string[] = [...means.keys.notes]
-  const { promise: gaveUp, resolve } = Promise.withResolvers<void>()
-  const progress: Progress = {
+  const { promise: gaveUp, resolve: resolveGaveUp } = Promise.withResolvers<void>()
+  const progress: LoginProgress = {
     needsSecondFactor: false,
-    isPasswordTaken: false,
-    hasAnswered: false,
+    isPasswordAccepted: false,
+    hasReadPassword: false,
     isRefusedByAgent: false,
     passwordOutcome: undefined,
     giveUp() {
-      passwordEnds('unknown')
-      resolve()
+      reportPassword('unknown')
+      resolveGaveUp()
     },
   }
-  const ways = loginWays(target, means, progress, tried)
-  let offered: readonly string[] = []
-  let last: Way | undefined
+  const remainingMethods = loginMethods(target, means, progress, tried)
+  let serverMethods: readonly string[] = []
+  let lastMethod: LoginMethod | undefined
   let hasBegun = false
 
-  const passwordEnds = (outcome: Outcome): void => {
+  // Reports, once, how the password that is being tried has fared. Does nothing if none is being tried.
+  const reportPassword = (outcome: PasswordOutcome): void => {
     progress.passwordOutcome?.(outcome)
     progress.passwordOutcome = undefined
   }
   return {
-    async next(accepted, partial) {
-      const isTaken = partial || last?.isTaken?.() === true
-      if (isTaken) progress.needsSecondFactor = true
-      if (isTaken && last?.needs === 'password') progress.isPasswordTaken = true
-      if (last?.isRefusedByAgent?.() === true) {
+    async next(allowedMethods, partial) {
+      // First record how the previous method has ended. If it was accepted, this call means that a second factor is
+      // needed.
+      const wasAccepted = partial || lastMethod?.isTaken?.() === true
+      if (wasAccepted) progress.needsSecondFactor = true
+      if (wasAccepted && lastMethod?.needs === 'password') progress.isPasswordAccepted = true
+      if (lastMethod?.isRefusedByAgent?.() === true) {
         progress.isRefusedByAgent = true
         tried.push(`${tried.pop()}: the server accepts it, but the agent refused to sign`)
       }
-      passwordEnds(isTaken ? 'right' : 'wrong')
-      const knowsMethods = hasBegun ? last?.isTaken === undefined || !isTaken : !mustAskFirst(ways)
-      last = undefined
+      reportPassword(wasAccepted ? 'right' : 'wrong')
+      // Only the methods that use an agent's key have `isTaken`, which says that the server has accepted the key.
+      const wasAgentKeyAccepted = lastMethod?.isTaken !== undefined && wasAccepted
+      const needsMethodList = hasBegun ? wasAgentKeyAccepted : mustAskFirst(remainingMethods)
+      lastMethod = undefined
       hasBegun = true
       // After an agent's key, ssh2 does not report which methods the server accepts. The method `none` makes the server
       // list them. As the first method, sshd does not count it as a failure.
-      if (!knowsMethods && ways.length > 0) return { type: 'none', username: target.user } as unknown as AnyAuthMethod
-      offered = accepted ?? offered
+      if (needsMethodList && remainingMethods.length > 0)
+        return { type: 'none', username: target.user } as unknown as AnyAuthMethod
+      serverMethods = allowedMethods ?? serverMethods
+      // Take the next method that the server allows. `needs` is its name in SSH, such as `publickey`.
       for (;;) {
-        const way = ways.shift()
-        if (way === undefined) return false
-        if (way.isFor?.() === false) continue
-        if (accepted !== null && !accepted.includes(way.needs)) {
-          if (!progress.needsSecondFactor) tried.push(`${way.name}: not accepted by the server`)
+        const candidate = remainingMethods.shift()
+        if (candidate === undefined) return false
+        if (candidate.mayBeTried?.() === false) continue
+        if (allowedMethods !== null && !allowedMethods.includes(candidate.needs)) {
+          if (!progress.needsSecondFactor) tried.push(`${candidate.name}: not accepted by the server`)
           continue
         }
-        // Both methods use the same password: do not try a wrong one twice
+        // keyboard-interactive would send the same password as the method `password`: do not try a wrong one twice.
         if (
-          way.needs === 'keyboard-interactive' &&
-          accepted?.includes('password') === true &&
+          candidate.needs === 'keyboard-interactive' &&
+          allowedMethods?.includes('password') === true &&
           !progress.needsSecondFactor
         )
           continue
-        const method = await way.method()
+        const method = await candidate.method()
         if (method === undefined) continue
-        tried.push(progress.needsSecondFactor ? `${way.name}, as a second factor` : way.name)
-        last = way
+        tried.push(progress.needsSecondFactor ? `${candidate.name}, as a second factor` : candidate.name)
+        lastMethod = candidate
         return method
       }
     },
     gaveUp,
-    over: (hasSucceeded) => passwordEnds(hasSucceeded ? 'right' : 'unknown'),
+    over: (hasSucceeded) => reportPassword(hasSucceeded ? 'right' : 'unknown'),
     async failure(where, reason) {
-      // At the last failure that it allows, sshd disconnects without refusing the password
-      passwordEnds('wrong')
+      // When `MaxAuthTries` is reached, sshd disconnects instead of refusing the password, so count that as wrong.
+      reportPassword('wrong')
       const failure = new DeployError({
         host: means.name,
         code: 'ssh-login-failed',
         message: `SSH login as ${target.user} on ${where} failed: no authentication method succeeded`,
         tried: tried.length === 0 ? 'nothing: no key, agent or password is given' : tried.join('; '),
-        answered: reason ?? (offered.length === 0 ? 'nothing' : `the server accepts ${offered.join(', ')}`),
+        answered: reason ?? (serverMethods.length === 0 ? 'nothing' : `the server accepts ${serverMethods.join(', ')}`),
         next: loginAdvice(target, means.keys.identities, {
           isRefusedByAgent: progress.isRefusedByAgent,
           hasOfferedKey: means.keys.offers.length > 0,
-          isKeyTaken: progress.needsSecondFactor && !progress.isPasswordTaken,
-          wantsPassword: progress.needsSecondFactor && offered.includes('password') && target.password === undefined,
+          isKeyAccepted: progress.needsSecondFactor && !progress.isPasswordAccepted,
+          wantsPassword:
+            progress.needsSecondFactor && serverMethods.includes('password') && target.password === undefined,
           wantsPerson:
-            progress.needsSecondFactor && offered.includes('keyboard-interactive') && means.askPerson === undefined,
+            progress.needsSecondFactor &&
+            serverMethods.includes('keyboard-interactive') &&
+            means.askPerson === undefined,
         }),
       })
-      if (progress.hasAnswered) means.past.refused(failure)
+      // A failed login with a password must not be repeated in this run, because it could lock the account.
+      if (progress.hasReadPassword) means.past.refused(failure)
       return failure
     },
   }
 }
 
 /** If a password may follow an agent's keys, the server is first asked for its methods: it may accept no password. */
-function mustAskFirst(ways: readonly Way[]): boolean {
-  return ways[0]?.isTaken !== undefined && ways.some(({ needs, isFor }) => needs !== 'publickey' && isFor?.() !== false)
+function mustAskFirst(methods: readonly LoginMethod[]): boolean {
+  return (
+    methods[0]?.isTaken !== undefined &&
+    methods.some(({ needs, mayBeTried }) => needs !== 'publickey' && mayBeTried?.() !== false)
+  )
 }

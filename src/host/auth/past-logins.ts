@@ -11,8 +11,8 @@ export interface PastLogins {
 
 /** The results of this run's earlier logins to one host. */
 export interface PastLogin {
-  /** Throws if the login must not be tried again. */
-  mayBegin(isAttended: boolean): void
+  /** Throws if the login must not be tried again. `isAttended`: a user is at the terminal to answer questions. */
+  throwIfNotRepeatable(isAttended: boolean): void
   /** Records that the host asked for a second factor. */
   wantedPerson(): void
   /** Records a refused login that used more than keys. */
@@ -32,19 +32,19 @@ export function pastLogins(): PastLogins {
 }
 
 function pastLogin(name: string, target: SshTarget): PastLogin {
-  let wantsPerson = false
+  let needsSecondFactor = false
   let refusal: { error: unknown } | undefined
   return {
-    mayBegin(isAttended) {
+    throwIfNotRepeatable(isAttended) {
       if (refusal !== undefined) throw refusal.error
-      if (wantsPerson && !isAttended) throw onlyByPerson(name, target)
+      if (needsSecondFactor && !isAttended) throw secondFactorError(name, target)
     },
-    wantedPerson: () => void (wantsPerson = true),
+    wantedPerson: () => void (needsSecondFactor = true),
     refused: (error) => void (refusal ??= { error }),
   }
 }
 
-function onlyByPerson(name: string, { user, host, port }: SshTarget): DeployError {
+function secondFactorError(name: string, { user, host, port }: SshTarget): DeployError {
   return new DeployError({
     host: name,
     message: 'this host asks for a second factor, so etcd-deploy does not log in again automatically',

@@ -2,7 +2,7 @@ import type { KeyboardInteractiveAuthMethod } from 'ssh2'
 
 import type { Secret } from '#base/secret.ts'
 
-export interface Answering {
+export interface SecondFactorContext {
   name: string
   askPerson: ((question: string) => Promise<Secret>) | undefined
   /** Called when the host asks for a second factor. */
@@ -16,16 +16,16 @@ export interface Answering {
  * user for the second factor. Adds the prompts that could not be answered to `tried`.
  */
 export function answerPrompts(
-  { name, askPerson, onPersonWanted, giveUp }: Answering,
+  { name, askPerson, onPersonWanted, giveUp }: SecondFactorContext,
   password: string | undefined,
   tried: string[],
 ): KeyboardInteractiveAuthMethod['prompt'] {
-  let left = password
+  let unusedPassword = password
   const answer = async (prompt: string, isShown: boolean, instructions: string): Promise<string> => {
-    if (left !== undefined && !isShown && !secondFactor.test(prompt)) {
-      const given = left
-      left = undefined
-      return given
+    if (unusedPassword !== undefined && !isShown && !secondFactor.test(prompt)) {
+      const reply = unusedPassword
+      unusedPassword = undefined
+      return reply
     }
     onPersonWanted()
     try {
@@ -38,9 +38,9 @@ export function answerPrompts(
   }
   return (_title, instructions, _language, prompts, finish) => {
     const answers = async (): Promise<string[]> => {
-      const given: string[] = []
-      for (const { prompt, echo } of prompts) given.push(await answer(prompt, echo === true, instructions))
-      return given
+      const reply: string[] = []
+      for (const { prompt, echo } of prompts) reply.push(await answer(prompt, echo === true, instructions))
+      return reply
     }
     answers().then(finish, giveUp)
   }

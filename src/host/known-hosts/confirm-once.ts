@@ -6,46 +6,52 @@ import { refusedError, type DeployError } from '#base/errors.ts'
 import type { ConfirmHostKey } from './host-key.ts'
 
 /** Asks the user about the host keys that one host shows at several addresses. */
-export interface ConfirmAtPlaces {
-  at(place: number): ConfirmHostKey
+export interface ConfirmAtAddresses {
+  at(index: number): ConfirmHostKey
   /** Must be called when no more questions can come from this address. */
-  settled(place: number): void
+  settled(index: number): void
 }
 
 /** A host has one key, so the user is asked only once: about the preferred address, if that answers in time. */
-export function confirmOnce(node: string, confirm: ConfirmHostKey, places: number, graceMs: number): ConfirmAtPlaces {
-  const passed = Array.from({ length: places }, () => Promise.withResolvers<void>())
+export function confirmOnce(
+  node: string,
+  confirm: ConfirmHostKey,
+  addressCount: number,
+  graceMs: number,
+): ConfirmAtAddresses {
+  /** Each resolves when its address has queued its question, or will ask none. The addresses are in preferred order. */
+  const hadItsTurn = Array.from({ length: addressCount }, () => Promise.withResolvers<void>())
   const oneQuestion = pLimit(1)
   const declined = new Set<string>()
-  let accepted: Shown | undefined
-  const ask = async (shown: Shown): Promise<boolean> => {
+  let accepted: PresentedKey | undefined
+  const ask = async (shown: PresentedKey): Promise<boolean> => {
     if (accepted === undefined && !declined.has(shown.fingerprint)) {
       if (await confirm(shown.host, shown.fingerprint, shown.type)) accepted = shown
       else declined.add(shown.fingerprint)
     }
-    if (accepted !== undefined && accepted.fingerprint !== shown.fingerprint) throw twoHosts(node, accepted, shown)
+    if (accepted !== undefined && accepted.fingerprint !== shown.fingerprint) throw twoHostsError(node, accepted, shown)
     return accepted !== undefined
   }
   return {
-    at: (place) => async (host, fingerprint, type) => {
-      const better = passed.slice(0, place).map(({ promise }) => promise)
+    at: (index) => async (host, fingerprint, type) => {
+      const preferred = hadItsTurn.slice(0, index).map(({ promise }) => promise)
       // If two different hosts answer, the faster one must not win
-      if (better.length > 0) await Promise.race([Promise.all(better), sleep(graceMs)])
+      if (preferred.length > 0) await Promise.race([Promise.all(preferred), sleep(graceMs)])
       const answer = oneQuestion(() => ask({ host, fingerprint, type }))
-      passed[place]?.resolve()
+      hadItsTurn[index]?.resolve()
       return answer
     },
-    settled: (place) => passed[place]?.resolve(),
+    settled: (index) => hadItsTurn[index]?.resolve(),
   }
 }
 
-interface Shown {
+interface PresentedKey {
   host: string
   fingerprint: string
   type: string
 }
 
-function twoHosts(node: string, accepted: Shown, shown: Shown): DeployError {
+function twoHostsError(node: string, accepted: PresentedKey, shown: PresentedKey): DeployError {
   return refusedError({
     host: node,
     code: 'host-key-of-another',

@@ -68,20 +68,22 @@ function matchesHash(hashed: string, name: string): boolean {
 
 /** Supports `*` and `?`. Not a regular expression, which could run forever on a pattern with many stars. */
 function matchesPattern(pattern: string, name: string): boolean {
-  let [at, inName] = [0, 0]
+  let inPattern = 0
+  let inName = 0
+  /** The last star of the pattern, and the position in the name up to which it matches so far. */
   let star: { at: number; inName: number } | undefined
   while (inName < name.length) {
-    if (pattern[at] === '*') star = { at: at++, inName }
-    else if (pattern[at] === '?' || pattern[at] === name[inName]) {
-      at++
+    if (pattern[inPattern] === '*') star = { at: inPattern++, inName }
+    else if (pattern[inPattern] === '?' || pattern[inPattern] === name[inName]) {
+      inPattern++
       inName++
     } else if (star === undefined) return false
     else {
       // Let the last star match one more character
       star.inName++
-      ;[at, inName] = [star.at + 1, star.inName]
+      ;[inPattern, inName] = [star.at + 1, star.inName]
     }
   }
-  while (pattern[at] === '*') at++
-  return at === pattern.length
+  while (pattern[inPattern] === '*') inPattern++
+  return inPattern === pattern.length
 }

@@ -5,18 +5,22 @@ import type { KnownHost } from './entries.ts'
 
 /** Whether the ssh2 library can check a host key of this type. */
 export function isUsable(type: string): boolean {
-  return type in algorithmsOf && (type !== 'ssh-ed25519' || hasCurve('ed25519'))
+  return type in algorithmsByKeyType && (type !== 'ssh-ed25519' || hasCurve('ed25519'))
 }
 
 /** Puts the types of the known keys first. Otherwise the host might show a key that is not in known_hosts. */
 export function offer(known: readonly KnownHost[]): ServerHostKeyAlgorithm[] {
   const types = known.filter((line) => line.marker === 'none').map((line) => line.type)
   return [
-    ...new Set([...types, ...Object.keys(algorithmsOf)].filter(isUsable).flatMap((type) => algorithmsOf[type] ?? [])),
+    ...new Set(
+      [...types, ...Object.keys(algorithmsByKeyType)]
+        .filter(isUsable)
+        .flatMap((type) => algorithmsByKeyType[type] ?? []),
+    ),
   ]
 }
 
-const algorithmsOf: Record<string, ServerHostKeyAlgorithm[]> = {
+const algorithmsByKeyType: Record<string, ServerHostKeyAlgorithm[]> = {
   'ssh-ed25519': ['ssh-ed25519'],
   'ecdsa-sha2-nistp256': ['ecdsa-sha2-nistp256'],
   'ecdsa-sha2-nistp384': ['ecdsa-sha2-nistp384'],

@@ -1,11 +1,13 @@
 import { DeployError, exitCode, HostKeyWrong } from '#base/errors.ts'
 import { byOpenSsh } from '../auth/identity.ts'
 import { fingerprint, keyType } from './entries.ts'
-import { waysToTrust } from './files.ts'
-import type { Verdict } from './host-key-verdict.ts'
+import { trustAdvice } from './files.ts'
+import type { HostKeyVerdict } from './host-key-verdict.ts'
 
 export interface ShownKey {
+  /** The host's name in the inventory. */
   node: string
+  /** The address at which it has shown the key. */
   host: string
   port: number
   /** The host's name in known_hosts. */
@@ -15,9 +17,10 @@ export interface ShownKey {
   files: readonly string[]
 }
 
-export type Refused = Exclude<Verdict, { kind: 'known' | 'known-elsewhere' | 'unknown' }> | { kind: 'unknown' }
+export type Refused = Exclude<HostKeyVerdict, { kind: 'known' | 'known-elsewhere' | 'unknown' }> | { kind: 'unknown' }
 
-export function refusal(verdict: Refused, { node, host, port, name, key, files }: ShownKey): DeployError {
+/** Words the error for a host key that is not trusted. `verdict.line` is the line of known_hosts that decided it. */
+export function hostKeyRefusal(verdict: Refused, { node, host, port, name, key, files }: ShownKey): DeployError {
   const facts = { host: node, tried: `checking the host key of ${name}`, exitCode: exitCode.refused }
   const shown = `${keyType(key) ?? 'unknown'} ${fingerprint(key)}`
   const compare = `compare it with the output of \`ssh-keygen -lf /etc/ssh/ssh_host_${shortType(keyType(key))}_key.pub\` on the host’s console`
@@ -29,7 +32,7 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
         next: 'another machine may impersonate this host: ask the person who revoked the key',
       })
     case 'changed': {
-      const { line, twin } = verdict
+      const { line, twin: lineOfOtherAddress } = verdict
       return new HostKeyWrong({
         ...facts,
         code: 'host-key-changed',
@@ -39,9 +42,9 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
             : `the host key has CHANGED from ${line.type} to ${keyType(key)}: sshd may have another HostKey setting now, the host was reinstalled, or another machine impersonates it`,
         answered: [
           `${line.where} holds ${line.type} ${fingerprint(line.key)}`,
-          `the host showed ${shown}${twin === undefined ? '' : `, which ${twin.where} holds for ${node} at another address`}`,
+          `the host showed ${shown}${lineOfOtherAddress === undefined ? '' : `, which ${lineOfOtherAddress.where} holds for ${node} at another address`}`,
         ].join('\n'),
-        next: [compare, `if the new key is right: ${forget(name, line.where)}`],
+        next: [compare, `if the new key is right: ${removeKeyCommand(name, line.where)}`],
       })
     }
     case 'another-host': {
@@ -57,7 +60,7 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
         next: [
           `find out which host has ${host} now, and use the real address of ${node}`,
           `if ${node} was reinstalled, this is not a change of address: its data may be lost like its host key`,
-          `if only its host key was replaced: ${compare}, then ${forget(verdict.name, line.where)}`,
+          `if only its host key was replaced: ${compare}, then ${removeKeyCommand(verdict.name, line.where)}`,
         ],
       })
     }
@@ -77,12 +80,12 @@ export function refusal(verdict: Refused, { node, host, port, name, key, files }
         code: 'host-key-unknown',
         message: `the host key is not known: ${shown}`,
         answered: files.length === 0 ? 'no known_hosts file is given' : `not in ${files.join(', ')}`,
-        next: [compare, ...waysToTrust(files)],
+        next: [compare, ...trustAdvice(files)],
       })
   }
 }
 
-function forget(name: string, where: string): string {
+function removeKeyCommand(name: string, where: string): string {
   return `ssh-keygen -R '${name}' -f ${where.replace(/:\d+$/, '')}`
 }
 

@@ -2,7 +2,7 @@ import { keyType, type KnownHost } from './entries.ts'
 import { isUsable } from './host-key-algorithms.ts'
 
 /** The known_hosts lines of a host at one address. */
-export interface KnownPlace {
+export interface KnownAddress {
   /** The host's name in known_hosts. */
   name: string
   lines: readonly KnownHost[]
@@ -10,7 +10,7 @@ export interface KnownPlace {
   portless: readonly KnownHost[]
 }
 
-export type Verdict =
+export type HostKeyVerdict =
   | { kind: 'known' | 'known-elsewhere' | 'unknown' }
   | { kind: 'revoked' | 'certificate'; line: KnownHost }
   /** `twin`: the line that has the shown key for another address of the same host. */
@@ -18,32 +18,34 @@ export type Verdict =
   | { kind: 'another-host'; line: KnownHost; name: string }
 
 /** Judges the key that a host shows at one address, also by the known_hosts lines of its other addresses. */
-export function judge(key: Buffer, here: KnownPlace, elsewhere: readonly KnownPlace[]): Verdict {
-  const revoked = [here, ...elsewhere].flatMap(all).find((line) => line.marker === 'revoked' && line.key.equals(key))
+export function judgeHostKey(key: Buffer, here: KnownAddress, elsewhere: readonly KnownAddress[]): HostKeyVerdict {
+  const revoked = [here, ...elsewhere]
+    .flatMap(allLines)
+    .find((line) => line.marker === 'revoked' && line.key.equals(key))
   if (revoked !== undefined) return { kind: 'revoked', line: revoked }
-  if (holding(key, here) !== undefined) return { kind: 'known' }
-  const [twin] = elsewhere.flatMap((place) => holding(key, place) ?? [])
-  const changed = different(key, here)
+  if (lineWithKey(key, here) !== undefined) return { kind: 'known' }
+  const [twin] = elsewhere.flatMap((address) => lineWithKey(key, address) ?? [])
+  const changed = lineWithOtherKey(key, here)
   if (changed !== undefined) return { kind: 'changed', line: changed, twin }
   if (twin !== undefined) return { kind: 'known-elsewhere' }
-  for (const place of elsewhere) {
-    const line = different(key, place)
-    if (line !== undefined) return { kind: 'another-host', line, name: place.name }
+  for (const address of elsewhere) {
+    const line = lineWithOtherKey(key, address)
+    if (line !== undefined) return { kind: 'another-host', line, name: address.name }
   }
   const authority = here.lines.find((line) => line.marker === 'cert-authority')
   return authority === undefined ? { kind: 'unknown' } : { kind: 'certificate', line: authority }
 }
 
-function all({ lines, portless }: KnownPlace): KnownHost[] {
+function allLines({ lines, portless }: KnownAddress): KnownHost[] {
   return [...lines, ...portless]
 }
 
-function holding(key: Buffer, place: KnownPlace): KnownHost | undefined {
-  return all(place).find((line) => line.marker === 'none' && line.key.equals(key))
+function lineWithKey(key: Buffer, address: KnownAddress): KnownHost | undefined {
+  return allLines(address).find((line) => line.marker === 'none' && line.key.equals(key))
 }
 
 /** A key of a new type is a change too: the known types were offered first, so the host no longer has those keys. */
-function different(key: Buffer, { lines }: KnownPlace): KnownHost | undefined {
+function lineWithOtherKey(key: Buffer, { lines }: KnownAddress): KnownHost | undefined {
   const plain = lines.filter((line) => line.marker === 'none')
   return plain.find((line) => line.type === keyType(key)) ?? plain.find((line) => isUsable(line.type))
 }

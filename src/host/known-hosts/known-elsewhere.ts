@@ -1,5 +1,5 @@
 import { expandHome } from '#base/home.ts'
-import { lookUp, remember, type Place } from './host-key.ts'
+import { lookUpHostKeys, remember, type KnownHostsTarget } from './host-key.ts'
 
 /** The known_hosts lines of a host's other addresses. `ssh` itself only looks up the address that it connects to. */
 export interface KnownElsewhere {
@@ -9,15 +9,19 @@ export interface KnownElsewhere {
   remember(): Promise<void>
 }
 
-export async function knownElsewhere(here: Place, others: readonly Place[]): Promise<KnownElsewhere> {
-  const [own, elsewhere] = await Promise.all([lookUp(here), Promise.all(others.map(lookUp))])
-  const plain = elsewhere.flatMap((place) => place.lines).filter(({ marker }) => marker === 'none')
-  const lines = [...new Set(plain.map(({ type, key }) => `${own.name} ${type} ${key.toString('base64')}`))]
+export async function knownElsewhere(
+  here: KnownHostsTarget,
+  others: readonly KnownHostsTarget[],
+): Promise<KnownElsewhere> {
+  const [knownHere, elsewhere] = await Promise.all([lookUpHostKeys(here), Promise.all(others.map(lookUpHostKeys))])
+  const plain = elsewhere.flatMap((address) => address.lines).filter(({ marker }) => marker === 'none')
+  const lines = [...new Set(plain.map(({ type, key }) => `${knownHere.name} ${type} ${key.toString('base64')}`))]
   const [file] = here.knownHosts
   return {
     lines,
     async remember() {
-      if (file === undefined || [...own.lines, ...own.portless].some(({ marker }) => marker !== 'revoked')) return
+      if (file === undefined || [...knownHere.lines, ...knownHere.portless].some(({ marker }) => marker !== 'revoked'))
+        return
       // The key is already trusted, so ignore a file that cannot be written
       for (const line of lines) await remember(expandHome(file), line).catch(() => {})
     },

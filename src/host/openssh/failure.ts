@@ -3,9 +3,9 @@ import type { SshTarget } from '#inventory/model.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import { convertPuttyKey } from '../auth/identity.ts'
 import { ignoredKeyAdvice } from '../auth/login-advice.ts'
-import { waysToTrust } from '../known-hosts/files.ts'
-import { unreachable } from '../ssh-config/reach.ts'
-import type { Last } from './holder.ts'
+import { trustAdvice } from '../known-hosts/files.ts'
+import { unreachableError } from '../ssh-config/reach.ts'
+import type { LastSshOutput } from './holder.ts'
 import type { Questions } from './questions.ts'
 
 /**
@@ -16,22 +16,30 @@ import type { Questions } from './questions.ts'
 export function loginFailure(
   name: string,
   target: SshTarget,
-  { log, stderr }: Last,
+  { log, stderr }: LastSshOutput,
+  /** What ssh has asked the user during the login. */
   asked: Pick<Questions, 'unknownKey' | 'unanswered'>,
 ): DeployError | 'dropped' {
   const { host, port, user } = target
-  const code = networkTroubles.find(([pattern]) => pattern.test(log))?.[1]
-  if (code !== undefined) {
+  const networkCode = networkErrors.find(([pattern]) => pattern.test(log))?.[1]
+  if (networkCode !== undefined) {
     // ssh names the address that has failed, which may be that of a jump host.
     const [, failedHost = host, failedPort = port] = /connect to host ([\w.:%-]+) port (\d+):/.exec(log) ?? []
-    return unreachable(name, failedHost, Number(failedPort), Object.assign(new Error(log), { code }), log)
+    return unreachableError(
+      name,
+      failedHost,
+      Number(failedPort),
+      Object.assign(new Error(log), { code: networkCode }),
+      log,
+    )
   }
   if (/host key verification failed|revoked host key/i.test(log)) return hostKeyFailure(name, target, log, asked)
   if (/Permission denied \(|Too many authentication failures/.test(log)) return refusedLogin(name, target, log, asked)
-  // A ProxyCommand writes the reason of its failure to stderr
-  if (hungUp.test(log) && (stderr === '' || hungUp.test(stderr))) return 'dropped'
+  // `log` has ssh's own messages, and `stderr` those of a ProxyCommand. If that has given no reason of its own, sshd
+  // has closed the connection.
+  if (closedBeforeVersion.test(log) && (stderr === '' || closedBeforeVersion.test(stderr))) return 'dropped'
   const answered = [stderr, log].filter((part) => part !== '').join('\n')
-  if (hungUp.test(log)) return proxyFailure(name, target, answered)
+  if (closedBeforeVersion.test(log)) return proxyFailure(name, target, answered)
   if (/^Connection closed by /m.test(log)) return closedLogin(name, `${host}, port ${port}`, user, answered)
   return new DeployError({
     host: name,
@@ -39,21 +47,21 @@ export function loginFailure(
     message: 'the SSH connection broke before the login was done',
     tried: `ssh to ${user}@${host}, port ${port}`,
     answered,
-    next: `see sshd’s log on the host, and the output of: ${byHand(target)}`,
+    next: `see sshd’s log on the host, and the output of: ${debugCommand(target)}`,
   })
 }
 
-/** The host's sshd has not said a word, so it is not to blame. */
+/** The error if the proxy closed the connection before the host's sshd sent anything, so sshd is not the cause. */
 function proxyFailure(name: string, target: SshTarget, answered: string): DeployError {
   const [, login] = /^(\S+@\S+): Permission denied \(/m.exec(answered) ?? []
   const facts = { host: name, tried: `ssh to ${target.user}@${target.host}, port ${target.port}`, answered }
-  const look = `see the output of: ${byHand(target)}`
+  const debugAdvice = `see the output of: ${debugCommand(target)}`
   if (login === undefined)
     return new DeployError({
       ...facts,
       code: 'ssh-handshake-failed',
       message: 'the jump host or the ProxyCommand has opened no connection to sshd',
-      next: look,
+      next: debugAdvice,
     })
   return new DeployError({
     ...facts,
@@ -61,14 +69,14 @@ function proxyFailure(name: string, target: SshTarget, answered: string): Deploy
     message: `SSH login on the jump host failed: ${login}`,
     next: [
       'ssh does not offer ssh.key to a jump host of your SSH configuration: give it an IdentityFile there, or set ssh.jump',
-      look,
+      debugAdvice,
     ],
   })
 }
 
-const hungUp = /exchange_identification: (read: )?Connection (closed|reset)/
+const closedBeforeVersion = /exchange_identification: (read: )?Connection (closed|reset)/
 
-const networkTroubles: [RegExp, string][] = [
+const networkErrors: [RegExp, string][] = [
   [/Could not resolve hostname .*Temporary failure/i, 'EAI_AGAIN'],
   [/Could not resolve hostname/, 'ENOTFOUND'],
   [/connect to .*: Connection refused/, 'ECONNREFUSED'],
@@ -84,18 +92,18 @@ function hostKeyFailure(
   asked: Pick<Questions, 'unknownKey'>,
 ): DeployError {
   const { host, port, hostKeyAlias, knownHosts } = target
-  const at = hostKeyAlias ?? (port === 22 ? host : `[${host}]:${port}`)
-  const facts = { host: name, tried: `checking the host key of ${at}`, exitCode: exitCode.refused }
-  const compare =
+  const knownHostsName = hostKeyAlias ?? (port === 22 ? host : `[${host}]:${port}`)
+  const facts = { host: name, tried: `checking the host key of ${knownHostsName}`, exitCode: exitCode.refused }
+  const compareAdvice =
     'compare it with the output of `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or of another type) on the host’s console'
-  const unknown = asked.unknownKey()
-  if (unknown !== undefined)
+  const unknownKey = asked.unknownKey()
+  if (unknownKey !== undefined)
     return new DeployError({
       ...facts,
       code: 'host-key-unknown',
-      message: `the host key is not known: ${unknown.type} ${unknown.fingerprint}`,
+      message: `the host key is not known: ${unknownKey.type} ${unknownKey.fingerprint}`,
       answered: knownHosts.length === 0 ? 'no known_hosts file is given' : `not in ${knownHosts.join(', ')}`,
-      next: [compare, ...waysToTrust(knownHosts)],
+      next: [compareAdvice, ...trustAdvice(knownHosts)],
     })
   if (/revoked/i.test(log))
     return new HostKeyWrong({
@@ -110,26 +118,30 @@ function hostKeyFailure(
       code: 'host-key-changed',
       message: 'the host key has CHANGED: another machine may impersonate this host, or the host was reinstalled',
       answered: log,
-      next: [compare, `if the new key is right: ssh-keygen -R '${at}' -f ${knownHosts[0] ?? '~/.ssh/known_hosts'}`],
+      next: [
+        compareAdvice,
+        `if the new key is right: ssh-keygen -R '${knownHostsName}' -f ${knownHosts[0] ?? '~/.ssh/known_hosts'}`,
+      ],
     })
   return new DeployError({
     ...facts,
     message: 'ssh did not accept the host key',
     answered: log,
-    next: [compare, `see the output of: ${byHand(target)}`],
+    next: [compareAdvice, `see the output of: ${debugCommand(target)}`],
   })
 }
 
 function refusedLogin(name: string, target: SshTarget, log: string, asked: Pick<Questions, 'unanswered'>): DeployError {
   const { host, port, user, key, defaulted } = target
+  // `defaulted` lists the settings that the inventory does not set. ssh then chooses the keys itself.
   const keys = defaulted.includes('key') ? [] : key.map((file) => `key ${file}`)
   const methods = /Permission denied \(([^)]*)\)/.exec(log)?.[1] ?? ''
-  const unreadable = /^Load key "(.*\.ppk)"/m.exec(log)?.[1]
+  const puttyKeyFile = /^Load key "(.*\.ppk)"/m.exec(log)?.[1]
   const unanswered = asked
     .unanswered()
     .map((question) => `ssh asked "${question}", but there is no terminal to answer on`)
-  // A server that still accepts keys lists `publickey`
-  const isKeyDone = methods !== '' && !methods.includes('publickey') && unanswered.length === 0
+  // `methods` are those with which the login could continue. Without `publickey`, no other key would help.
+  const needsOtherMethod = methods !== '' && !methods.includes('publickey') && unanswered.length === 0
   return new DeployError({
     host: name,
     code: 'ssh-login-failed',
@@ -141,15 +153,17 @@ function refusedLogin(name: string, target: SshTarget, log: string, asked: Pick<
     answered: log,
     next: [
       ...(unanswered.length === 0 ? [] : ['run the command on a terminal, or add the key to an agent (ssh-add)']),
-      ...(isKeyDone ? [`sshd also requires ${methods}: run the command on a terminal, where ssh can ask you`] : []),
-      ...(unreadable === undefined ? [] : [convertPuttyKey(unreadable)]),
+      ...(needsOtherMethod
+        ? [`sshd also requires ${methods}: run the command on a terminal, where ssh can ask you`]
+        : []),
+      ...(puttyKeyFile === undefined ? [] : [convertPuttyKey(puttyKeyFile)]),
       ...(/Too many/.test(log) ? ['set the right key in ssh.key: sshd disconnects after too many (MaxAuthTries)'] : []),
-      `see which keys ssh tries: ${byHand(target)}`,
-      ...(methods.includes('publickey') && unreadable === undefined ? [ignoredKeyAdvice(user)] : []),
+      `see which keys ssh tries: ${debugCommand(target)}`,
+      ...(methods.includes('publickey') && puttyKeyFile === undefined ? [ignoredKeyAdvice(user)] : []),
     ],
   })
 }
 
-function byHand({ host, port, user }: SshTarget): string {
+function debugCommand({ host, port, user }: SshTarget): string {
   return `ssh -v -p ${port} ${user}@${host}`
 }

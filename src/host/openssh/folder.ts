@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 import type { SshTarget } from '#inventory/model.ts'
-import { configuration, overMaster } from './options.ts'
+import { sshConfiguration, overMaster } from './options.ts'
 
 /** The private directory of one ControlMaster connection. The process that holds the connection removes it. */
 export interface MasterFolder {
@@ -11,7 +11,7 @@ export interface MasterFolder {
   /** ssh's configuration for the connection itself. */
   config: string
   /** ssh's configuration for sessions over this connection. */
-  over: string
+  sessionConfig: string
   socket: string
   /** The file for ssh's own messages. */
   log: string
@@ -19,11 +19,17 @@ export interface MasterFolder {
 
 export async function masterFolder(requested: SshTarget, person: 'present' | 'absent'): Promise<MasterFolder> {
   const path = await mkdtemp(join(socketsFit(tmpdir()) ? tmpdir() : '/tmp', 'etcd-deploy-'))
-  const at = (name: string): string => join(path, name)
-  const folder = { path, config: at('config'), over: at('over'), socket: at('m'), log: at('log') }
+  const inDirectory = (name: string): string => join(path, name)
+  const folder = {
+    path,
+    config: inDirectory('config'),
+    sessionConfig: inDirectory('over'),
+    socket: inDirectory('m'),
+    log: inDirectory('log'),
+  }
   await Promise.all([
-    writeFile(folder.config, configuration(requested, person), { mode: 0o600 }),
-    writeFile(folder.over, overMaster(folder.socket), { mode: 0o600 }),
+    writeFile(folder.config, sshConfiguration(requested, person), { mode: 0o600 }),
+    writeFile(folder.sessionConfig, overMaster(folder.socket), { mode: 0o600 }),
   ])
   return folder
 }

@@ -9,14 +9,23 @@ import { refusedByHost } from './proxy.ts'
 
 /** Opens a TCP connection through the sshd of a logged-in host. */
 export async function forwardOver(master: Master, address: string, port: number, signal: AbortSignal): Promise<Duplex> {
-  const before = (await master.messages()).length
+  const logOffset = (await master.messages()).length
   signal.throwIfAborted()
   // ssh reports the connection only in its debug output
-  const words = ['-F', master.folder.over, '-o', 'LogLevel=DEBUG1', '-W', `[${address}]:${port}`, '--', master.alias]
+  const words = [
+    '-F',
+    master.folder.sessionConfig,
+    '-o',
+    'LogLevel=DEBUG1',
+    '-W',
+    `[${address}]:${port}`,
+    '--',
+    master.alias,
+  ]
   const child = spawn('ssh', words, { detached: true, stdio: 'pipe' })
   child.stdin.on('error', () => {})
   const debugOutput = tail(4096)
-  const { promise: made, resolve, reject } = Promise.withResolvers<boolean>()
+  const { promise: connected, resolve, reject } = Promise.withResolvers<boolean>()
   child.stderr.on('data', (chunk: Buffer) => {
     debugOutput.add(chunk)
     if (/master session id: \d+/.test(debugOutput.text())) resolve(true)
@@ -24,13 +33,13 @@ export async function forwardOver(master: Master, address: string, port: number,
   child.once('error', reject)
   child.once('exit', () => resolve(false))
   try {
-    if (await unlessAborted(made, signal)) return duplexOf(child)
+    if (await unlessAborted(connected, signal)) return duplexOf(child)
     const lastMessage = debugOutput
       .text()
       .split(/\r?\n/)
       .findLast((line) => line !== '' && !line.startsWith('debug1:'))
     throw (
-      (await refusedByHost(master, before, address, port)) ??
+      (await refusedByHost(master, logOffset, address, port)) ??
       forwardingRefusal(new Error(lastMessage ?? 'ssh has ended'), address, port, master.target.host)
     )
   } catch (error) {
@@ -40,8 +49,8 @@ export async function forwardOver(master: Master, address: string, port: number,
 }
 
 /**
- * Node.js closes the stdin of a child as soon as it exits. If that ended the connection, it would lose an answer that the
- * other side has sent just before it closed.
+ * Wraps the stdin and stdout of `ssh -W` in a socket. Node.js closes a child's stdin as soon as the child exits. That
+ * must not end the socket, or an answer that the server sent just before closing would be lost.
  */
 export function duplexOf(child: ChildProcessWithoutNullStreams): Duplex {
   const writable = new Writable({

@@ -8,11 +8,11 @@ import type { MasterFolder } from './folder.ts'
 /** The ssh process of a ControlMaster connection, with a parent that cleans up even if this process is killed. */
 export interface Holder {
   /** Resolves when ssh has ended, with its last output and that of the programs that it started. */
-  ended: Promise<Last>
+  ended: Promise<LastSshOutput>
   end(): void
 }
 
-export interface Last {
+export interface LastSshOutput {
   log: string
   stderr: string
 }
@@ -22,17 +22,18 @@ export interface Last {
  * runs in its own session, because it must survive Ctrl-C: the connection is still needed to end commands on the host.
  */
 export function hold(folder: MasterFolder, words: readonly string[], env: NodeJS.ProcessEnv): Holder {
-  const child = spawn('/bin/sh', ['-c', holding, 'sh', folder.path, folder.log, 'ssh', ...words], {
+  const child = spawn('/bin/sh', ['-c', holdScript, 'sh', folder.path, folder.log, 'ssh', ...words], {
     detached: true,
     env,
     stdio: ['pipe', 'pipe', 'pipe'],
   })
   child.stdin.on('error', () => {})
-  return { ended: lastOf(child, folder), end: () => void child.stdin.end() }
+  return { ended: waitForLastOutput(child, folder), end: () => void child.stdin.end() }
 }
 
-async function lastOf(child: ChildProcess, folder: MasterFolder): Promise<Last> {
-  const [log, stderr] = [tail(8192), tail(4096)]
+async function waitForLastOutput(child: ChildProcess, folder: MasterFolder): Promise<LastSshOutput> {
+  const log = tail(8192)
+  const stderr = tail(4096)
   child.stdout?.on('data', (chunk: Buffer) => log.add(chunk))
   child.stderr?.on('data', (chunk: Buffer) => stderr.add(chunk))
   const failure = await new Promise<Error | undefined>((resolve) => {
@@ -42,13 +43,13 @@ async function lastOf(child: ChildProcess, folder: MasterFolder): Promise<Last> 
     child.once('exit', () => setTimeout(() => resolve(undefined), 1000).unref())
   })
   await rm(folder.path, { recursive: true, force: true })
-  return { log: failure?.message ?? plain(log.text()), stderr: plain(stderr.text()) }
+  return { log: failure?.message ?? withoutFrames(log.text()), stderr: withoutFrames(stderr.text()) }
 }
 
 /** Removes the frames of @ signs that ssh prints around its warnings. */
-function plain(text: string): string {
+function withoutFrames(text: string): string {
   const lines = text.split(/\r?\n/).filter((line) => line.trim() !== '' && !/^@+$/.test(line))
   return lines.map((line) => line.replaceAll(/^@\s+|\s+@$/g, '')).join('\n')
 }
 
-const holding = shellFile(import.meta.url, './hold-master.sh')
+const holdScript = shellFile(import.meta.url, './hold-master.sh')

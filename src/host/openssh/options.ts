@@ -13,12 +13,17 @@ export function pathOption(keyword: string, ...paths: readonly string[]): string
 }
 
 /**
- * ssh's configuration: first the settings that etcd-deploy needs, then the user's, as ssh uses the first value of each
- * keyword. It has no settings of a single host, because ssh also uses it for the jump hosts in the user's
- * configuration.
+ * The configuration file for the `ssh` program: first the settings that etcd-deploy needs, then the user's, as ssh uses
+ * the first value of each keyword. It has no settings of a single host, because ssh also applies it to jump hosts.
+ * `person` says whether someone can answer prompts.
  */
-export function configuration({ config, defaulted }: SshTarget, person: 'present' | 'absent'): string {
-  const own = defaulted.includes('config') ? ['~/.ssh/config', '/etc/ssh/ssh_config'] : config === false ? [] : [config]
+export function sshConfiguration({ config, defaulted }: SshTarget, person: 'present' | 'absent'): string {
+  // `defaulted` lists the settings that the inventory does not set.
+  const userConfigs = defaulted.includes('config')
+    ? ['~/.ssh/config', '/etc/ssh/ssh_config']
+    : config === false
+      ? []
+      : [config]
   // Servers count an empty answer as a failed login, so without a terminal ssh must not use methods with prompts
   const unattended = person === 'present' ? [] : ['PasswordAuthentication no', 'KbdInteractiveAuthentication no']
   const knownHosts = filesWithOtherHome()
@@ -33,13 +38,16 @@ export function configuration({ config, defaulted }: SshTarget, person: 'present
     'LogLevel INFO',
     'ServerAliveInterval 15',
     'ServerAliveCountMax 3',
-    ...own.map((file) => option('Include', expandHome(file))),
+    ...userConfigs.map((file) => option('Include', expandHome(file))),
     ...(knownHosts === undefined ? [] : [pathOption('UserKnownHostsFile', ...knownHosts)]),
     '',
   ].join('\n')
 }
 
-/** The settings that the inventory has for this host. All others come from the user's configuration. */
+/**
+ * The settings that the inventory has for this host. All others come from the user's configuration. `proxyCommand`
+ * leads through a jump host that etcd-deploy has logged in to.
+ */
 export function loginOptions(requested: SshTarget, proxyCommand: string | undefined): string[] {
   const isSet = (key: SshTarget['defaulted'][number]): boolean => !requested.defaulted.includes(key)
   const command = proxyCommand ?? requested.proxyCommand
@@ -53,6 +61,7 @@ export function loginOptions(requested: SshTarget, proxyCommand: string | undefi
     // Without quotes, because the rest of the line is a shell command
     ...(command === undefined ? [] : [`ProxyCommand ${command}`]),
     ...(proxyCommand === undefined ? [] : ['ProxyUseFdpass no']),
+    // The inventory asks for no jump host, which overrides one in the user's configuration.
     ...(command === undefined && isSet('jump') ? ['ProxyJump none'] : []),
   ]
 }
@@ -70,7 +79,10 @@ export function inheritedOptions({ inherited = [], user, key, agent, knownHosts 
   ]
 }
 
-/** Settings for the connection itself. They override settings of the user for interactive sessions. */
+/**
+ * Settings for the master connection, which all commands on a host share through `socket`. They turn off what the user
+ * may have configured for interactive sessions.
+ */
 export function masterOptions(socket: string): string[] {
   return [
     'ControlMaster yes',
@@ -84,8 +96,8 @@ export function masterOptions(socket: string): string[] {
 }
 
 /**
- * Settings for sessions over the connection. `ProxyCommand false` prevents a new connection if sshd allows no more
- * sessions on this one.
+ * The configuration file for a command that uses the master connection. If sshd allows no more sessions on it, ssh
+ * would open a new connection, which `ProxyCommand false` prevents.
  */
 export function overMaster(socket: string): string {
   return [

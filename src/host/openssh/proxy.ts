@@ -5,7 +5,7 @@ import { administrativelyProhibited, forwardingRefusal } from '../ssh2/forward.t
 import type { Master } from './master.ts'
 
 /** How to reach an sshd that needs more than a direct TCP connection. */
-export type OpenSshWay =
+export type OpenSshRoute =
   | {
       proxyCommand: string
       /** Returns the jump host's error, if it refused to open the connection. */
@@ -14,8 +14,8 @@ export type OpenSshWay =
   | undefined
 
 /** Connects through a logged-in jump host, over its existing connection. */
-export function throughMaster(hop: Master, { host, port }: SshTarget): OpenSshWay {
-  const words = ['ssh', '-F', hop.folder.over, '-W', '[%h]:%p', '--', hop.alias]
+export function throughMaster(hop: Master, { host, port }: SshTarget): OpenSshRoute {
+  const words = ['ssh', '-F', hop.folder.sessionConfig, '-W', '[%h]:%p', '--', hop.alias]
   return {
     proxyCommand: words.map((word) => quote(word === '[%h]:%p' ? word : word.replaceAll('%', '%%'))).join(' '),
     refusal: async () => refusedByHost(hop, 0, host, port),

@@ -2,7 +2,7 @@ import type { Deadline } from '../shell/deadline.ts'
 import type { LoginOptions } from '../ssh2/client.ts'
 import type { AnswerQuestion } from './askpass.ts'
 
-/** Answers ssh's questions and records the results. */
+/** Answers the questions that the `ssh` program asks during one login, and records the results. */
 export interface Questions {
   answer: AnswerQuestion
   /** The unknown host key that was not trusted, if any. */
@@ -38,6 +38,8 @@ export function questions(
     unanswered: () => unanswered,
     wasAnswered: () => wasAnswered,
     async answer({ kind, text, over }) {
+      // A notice, such as the request to touch a security key, needs no answer. `whileAsking` pauses the login's
+      // deadline, here until ssh has stopped waiting (`over`).
       if (kind === 'notice') {
         await whileAsking(() => over)
         return undefined

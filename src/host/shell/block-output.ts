@@ -4,6 +4,10 @@ import type { RunOptions, RunResult } from '../host.ts'
 
 export const stdoutLimitBytes = 16 * 2 ** 20
 
+/**
+ * One SSH command runs several shell scripts ("blocks"), and prints a mark before and after each. The caller passes
+ * these marks to `begin` and `end`, and the output between them to `data`.
+ */
 export interface BlockOutput {
   results: RunResult['blocks']
   begin: (index: number) => void
@@ -11,12 +15,14 @@ export interface BlockOutput {
   end: (index: number, code: number) => void
 }
 
+/** Collects the stdout and the exit code of each block, and throws the error of `overflow` above the size limit. */
 export function blockOutput(
   options: Pick<RunOptions, 'onBlock' | 'onLine' | 'stdoutTo'>,
   blocks: number,
   overflow: () => Error,
 ): BlockOutput {
   const results: RunResult['blocks'] = []
+  /** The block that is running, or -1 between blocks. */
   let index = -1
   let decoder = new StringDecoder('utf8')
   let parts: string[] = []
@@ -28,7 +34,7 @@ export function blockOutput(
     if (options.onLine === undefined) return
     const lines = (line + decoded).split('\n')
     line = lines.pop() ?? ''
-    for (const whole of lines) options.onLine(index, whole)
+    for (const completeLine of lines) options.onLine(index, completeLine)
   }
   return {
     results,

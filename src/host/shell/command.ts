@@ -8,22 +8,23 @@ export type Escalation =
   | {
       kind: 'sudo-password'
       password: Secret
+      /** Waits while another host tries the same password for the first time, then says whether to try it here. */
       turn: () => Promise<Turn>
-      /** See FirstTries. */
+      /** Returns the host that has refused this password, if the password must not be tried here. */
       refusedAt: () => string | undefined
     }
 
 /**
- * The command for the login shell, which may be bash, dash, zsh, fish or csh: the text between single quotes has no
- * character that is special in any of them. The script follows on stdin after a line with its length, because `read` in
- * dash reads single bytes.
+ * The command that starts a root shell. It goes to the login shell, which may be bash, dash, zsh, fish or csh: the text
+ * between single quotes has no character that is special in any of them. The script follows on stdin after a line with
+ * its length, because `read` in dash reads single bytes. `token` is random, and tells our own lines from other output.
  */
 export function remoteCommand(escalation: Escalation, token: string): string {
   if (escalation.kind === 'none') return `exec ${readingShell(token)}`
   return `echo ${loginLine(token)}; exec ${sudoCommand(escalation, token)}`
 }
 
-/** Starts a root shell that reads a script from stdin. */
+/** Starts a root shell that reads a script from stdin. With `announces`, the shell first prints `readyLine`. */
 export function sudoCommand(
   escalation: Exclude<Escalation, { kind: 'none' }>,
   token: string,
@@ -34,7 +35,7 @@ export function sudoCommand(
   return `/usr/bin/env LC_ALL=C sudo ${asking} ${readingShell(announces ? token : undefined)}`
 }
 
-/** `token`: prints `readyLine` first. */
+/** The command for a shell that reads a script from stdin. With a `token`, the shell first prints `readyLine`. */
 export function readingShell(token: string | undefined): string {
   const announced = token === undefined ? '' : `echo ${readyLine(token)}; `
   return `/bin/sh -c '${announced}PATH=$PATH:/usr/bin:/bin; IFS= read -r n && s=$(head -c "$n") && eval "$s"'`

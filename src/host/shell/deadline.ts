@@ -7,20 +7,20 @@ export interface Deadline {
 
 export function deadline(timeoutMs: number, expired: () => Error): Deadline {
   const controller = new AbortController()
-  let leftMs = timeoutMs
+  let remainingMs = timeoutMs
   let startedMs = performance.now()
   const expire = (): void => controller.abort(expired())
-  let timer = setTimeout(expire, leftMs)
+  let timer = setTimeout(expire, remainingMs)
   return {
     signal: controller.signal,
     async whileAsking(ask) {
       clearTimeout(timer)
-      leftMs -= performance.now() - startedMs
+      remainingMs -= performance.now() - startedMs
       try {
         return await ask()
       } finally {
         startedMs = performance.now()
-        timer = setTimeout(expire, leftMs)
+        timer = setTimeout(expire, remainingMs)
       }
     },
     clear: () => clearTimeout(timer),

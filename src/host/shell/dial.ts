@@ -8,7 +8,10 @@ import { unlessAborted } from '../unless-aborted.ts'
 import { write, type Process } from './process.ts'
 import { tail } from './tail.ts'
 
-/** See `Host.dialByShell`. `process` is a shell that waits for a script. */
+/**
+ * Opens a TCP connection from a host whose sshd forbids port forwarding. `process` is a shell on that host which waits
+ * for a script. The script connects to the address, and its stdin and stdout become the returned socket.
+ */
 export async function dialThrough(
   process: Process,
   { host, address, port }: { host: string; address: string; port: number },
@@ -28,15 +31,16 @@ export async function dialThrough(
     },
   })
   const connected = Promise.withResolvers<boolean>()
-  // The login shell may print something first.
-  let before: Buffer | undefined = Buffer.alloc(0)
+  // The script prints `line` once it is connected, and the login shell may print something before that. This is
+  // undefined once the line has arrived: all further output is the data of the connection.
+  let outputBeforeLine: Buffer | undefined = Buffer.alloc(0)
   process.stdout.on('data', (chunk: Buffer) => {
-    if (before === undefined) return void (socket.push(chunk) || process.stdout.pause())
-    before = Buffer.concat([before.subarray(-line.length), chunk])
-    const at = before.indexOf(`${line}\n`)
+    if (outputBeforeLine === undefined) return void (socket.push(chunk) || process.stdout.pause())
+    outputBeforeLine = Buffer.concat([outputBeforeLine.subarray(-line.length), chunk])
+    const at = outputBeforeLine.indexOf(`${line}\n`)
     if (at === -1) return
-    socket.push(before.subarray(at + line.length + 1))
-    before = undefined
+    socket.push(outputBeforeLine.subarray(at + line.length + 1))
+    outputBeforeLine = undefined
     connected.resolve(true)
   })
   process.stdout.on('end', () => socket.push(null))

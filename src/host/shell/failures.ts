@@ -1,14 +1,17 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { Ending } from './process.ts'
 
-/** The host and purpose of a command, for all its errors. */
-export interface Attempt {
+/**
+ * A command on a host, as the errors in this file describe it when its SSH connection, login shell or sudo fails.
+ * `host` is the node's name, `target` is `user@address:port`, and `what` is the purpose of the command.
+ */
+export interface CommandAttempt {
   host: string
   target: string
   what: string
 }
 
-export function connectionLost(attempt: Attempt, cause: Error | undefined, stderr: string): DeployError {
+export function connectionLost(attempt: CommandAttempt, cause: Error | undefined, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
     code: 'connection-lost',
@@ -18,7 +21,7 @@ export function connectionLost(attempt: Attempt, cause: Error | undefined, stder
   })
 }
 
-export function deadlinePassed(attempt: Attempt, timeoutMs: number, stderr: string): DeployError {
+export function deadlinePassed(attempt: CommandAttempt, timeoutMs: number, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
     code: 'command-timeout',
@@ -27,12 +30,12 @@ export function deadlinePassed(attempt: Attempt, timeoutMs: number, stderr: stri
   })
 }
 
-export function interrupted(attempt: Attempt, cause: unknown): DeployError {
+export function interrupted(attempt: CommandAttempt, cause: unknown): DeployError {
   if (cause instanceof DeployError) return cause
   return new DeployError({ ...facts(attempt, ''), message: 'interrupted', exitCode: exitCode.interrupted, cause })
 }
 
-export function endedEarly(attempt: Attempt, ending: Ending, stderr: string): DeployError {
+export function endedEarly(attempt: CommandAttempt, ending: Ending, stderr: string): DeployError {
   const how = ending.kind === 'signal' ? `killed by ${ending.signal}` : 'it ended before its last line'
   return new DeployError({
     ...facts(attempt, stderr),
@@ -45,11 +48,12 @@ export function endedEarly(attempt: Attempt, ending: Ending, stderr: string): De
   })
 }
 
-export function tooMuchOutput(attempt: Attempt, limitBytes: number): DeployError {
+export function tooMuchOutput(attempt: CommandAttempt, limitBytes: number): DeployError {
   return new DeployError({ ...facts(attempt, ''), message: `more than ${limitBytes / 2 ** 20} MiB of output` })
 }
 
-export function marksBroken(attempt: Attempt): DeployError {
+/** A script's output is divided by marker lines, and one of these lines is incomplete. */
+export function marksBroken(attempt: CommandAttempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
     code: 'invalid-answer',
@@ -58,7 +62,7 @@ export function marksBroken(attempt: Attempt): DeployError {
   })
 }
 
-export function lockLost(attempt: Attempt): DeployError {
+export function lockLost(attempt: CommandAttempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
     code: 'lock-lost',
@@ -67,7 +71,7 @@ export function lockLost(attempt: Attempt): DeployError {
   })
 }
 
-export function holderGone(attempt: Attempt, ending: Ending, stderr: string): DeployError {
+export function lockHolderExited(attempt: CommandAttempt, ending: Ending, stderr: string): DeployError {
   if (ending.kind === 'lost') return connectionLost(attempt, ending.error, stderr)
   return new DeployError({
     ...facts(attempt, stderr),
@@ -77,7 +81,8 @@ export function holderGone(attempt: Attempt, ending: Ending, stderr: string): De
   })
 }
 
-export function noPrivatePipe(attempt: Attempt, stderr: string): DeployError {
+/** Private data bypasses sudo through a named pipe, because sudo may log its input and output. */
+export function noPrivatePipe(attempt: CommandAttempt, stderr: string): DeployError {
   return new DeployError({
     ...facts(attempt, stderr),
     code: 'no-named-pipe',
@@ -86,7 +91,7 @@ export function noPrivatePipe(attempt: Attempt, stderr: string): DeployError {
   })
 }
 
-export function scriptsStuck(attempt: Attempt): DeployError {
+export function scriptsStuck(attempt: CommandAttempt): DeployError {
   return new DeployError({
     ...facts(attempt, ''),
     code: 'script-stuck',
@@ -96,7 +101,7 @@ export function scriptsStuck(attempt: Attempt): DeployError {
 }
 
 /** The login did not start a POSIX shell. */
-export function noShell(attempt: Attempt, ending: Ending, output: string): DeployError {
+export function noShell(attempt: CommandAttempt, ending: Ending, output: string): DeployError {
   const code = ending.kind === 'exit' ? ` (exit code ${ending.code})` : ''
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
@@ -112,7 +117,7 @@ export function noShell(attempt: Attempt, ending: Ending, output: string): Deplo
 }
 
 /** The shell was started, but did not receive the whole script. */
-export function scriptNotRead(attempt: Attempt, output: string): DeployError {
+export function scriptNotRead(attempt: CommandAttempt, output: string): DeployError {
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
     ...facts(attempt, output),
@@ -125,7 +130,7 @@ export function scriptNotRead(attempt: Attempt, output: string): DeployError {
 }
 
 /** Nothing came from the login shell until the deadline. */
-export function hangingLogin(attempt: Attempt, timeoutMs: number, output: string): DeployError {
+export function hangingLogin(attempt: CommandAttempt, timeoutMs: number, output: string): DeployError {
   const user = attempt.target.split('@')[0] ?? ''
   return new DeployError({
     ...facts(attempt, output),
@@ -141,23 +146,23 @@ export function hangingLogin(attempt: Attempt, timeoutMs: number, output: string
 /** sudo neither started our shell nor refused in time. Most often it is waiting for DNS to resolve its host's name. */
 export class SudoHangs extends DeployError {}
 
-export function hangingSudo(attempt: Attempt, timeoutMs: number, output: string): DeployError {
+export function hangingSudo(attempt: CommandAttempt, timeoutMs: number, output: string): DeployError {
   const name = unresolvedName(output)
   if (name !== undefined) return unresolvedHost(attempt, name, output)
   return new SudoHangs({
     ...facts(attempt, output),
     code: 'sudo-slow',
     message: `sudo did not start our shell within ${Math.round(timeoutMs / 1000)} s`,
-    next: resolvingSteps(attempt.host, undefined),
+    next: slowSudoAdvice(attempt.host, undefined),
   })
 }
 
-export function unresolvedHost(attempt: Attempt, name: string, output: string): DeployError {
+export function unresolvedHost(attempt: CommandAttempt, name: string, output: string): DeployError {
   return new DeployError({
     ...facts(attempt, output),
     code: 'sudo-slow',
     message: `sudo cannot resolve ${name}, the name of its own host, and waits for DNS`,
-    next: resolvingSteps(attempt.host, name),
+    next: slowSudoAdvice(attempt.host, name),
   })
 }
 
@@ -166,7 +171,8 @@ export function unresolvedName(stderr: string): string | undefined {
   return /unable to resolve host ([^\s:]+)/.exec(stderr)?.[1]
 }
 
-export function resolvingSteps(host: string, name: string | undefined): string[] {
+/** Advice for a slow sudo. `name` is the host name that sudo could not resolve, if it has said so. */
+export function slowSudoAdvice(host: string, name: string | undefined): string[] {
   if (name !== undefined) return [`add ${name} to /etc/hosts on ${host}: echo '127.0.1.1 ${name}' >>/etc/hosts`]
   return [
     `see whether ${host} resolves its own name: getent hosts "$(hostname)"; if not, add the name to /etc/hosts there`,
@@ -174,6 +180,6 @@ export function resolvingSteps(host: string, name: string | undefined): string[]
   ]
 }
 
-function facts({ host, what }: Attempt, answered: string) {
+function facts({ host, what }: CommandAttempt, answered: string) {
   return { host, tried: what, answered: answered.trim() || undefined }
 }

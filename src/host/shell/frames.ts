@@ -16,10 +16,10 @@ export function frameParser(nonce: string, frames: Frames): (chunk: Buffer) => v
     while (pending.length > 0) {
       const at = pending.indexOf(start)
       if (at === -1) {
-        const held = overlap(pending, start)
-        const clear = pending.length - held
-        if (clear > 0) frames.data(pending.subarray(0, clear))
-        pending = pending.subarray(clear)
+        const heldBackBytes = overlap(pending, start)
+        const dataBytes = pending.length - heldBackBytes
+        if (dataBytes > 0) frames.data(pending.subarray(0, dataBytes))
+        pending = pending.subarray(dataBytes)
         return
       }
       if (at > 0) frames.data(pending.subarray(0, at))

@@ -1,6 +1,6 @@
 import type { DeployError } from '#base/errors.ts'
 import type { RunOptions } from '../host.ts'
-import { deadlinePassed, interrupted, type Attempt } from './failures.ts'
+import { deadlinePassed, interrupted, type CommandAttempt } from './failures.ts'
 import { startup, type Startup } from './startup.ts'
 
 /** Aborts a command at its deadline, which progress of an upload extends, or if the run is aborted. */
@@ -16,17 +16,17 @@ export interface Limit {
 }
 
 export function limit(
-  attempt: Attempt,
+  attempt: CommandAttempt,
   options: Pick<RunOptions, 'signal' | 'timeoutMs'>,
   stderr: () => string,
 ): Limit {
   const stop = new AbortController()
-  const before = startup()
+  const startupOutput = startup()
   let settled = false
   const expired = (): DeployError =>
-    before.hasBegun()
+    startupOutput.hasBegun()
       ? deadlinePassed(attempt, options.timeoutMs, stderr())
-      : before.timeout(attempt, options.timeoutMs)
+      : startupOutput.timeout(attempt, options.timeoutMs)
   const start = (): NodeJS.Timeout =>
     setTimeout(() => stop.abort(expired()), Math.min(options.timeoutMs, longestTimerMs))
   let timer = start()
@@ -35,7 +35,7 @@ export function limit(
   else options.signal.addEventListener('abort', abort, { once: true })
   return {
     signal: stop.signal,
-    startup: before,
+    startup: startupOutput,
     progress: () => {
       if (!settled) timer.refresh()
     },
@@ -55,5 +55,8 @@ export function limit(
   }
 }
 
-/** A longer timer would expire at once. The limits of many changes in one command add up to more. */
+/**
+ * The maximum of `setTimeout`: a longer timer expires at once. The timeouts of many changes in one command can add up
+ * to more.
+ */
 const longestTimerMs = 2 ** 31 - 1

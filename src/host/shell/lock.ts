@@ -4,17 +4,22 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Fence, HeldByOther, LockOptions, Locked, Script } from '../host.ts'
 import { blockOutput, stdoutLimitBytes } from './block-output.ts'
 import { composeBlocks, composeScript } from './compose.ts'
-import { holderGone, scriptsStuck, tooMuchOutput } from './failures.ts'
+import { lockHolderExited, scriptsStuck, tooMuchOutput } from './failures.ts'
 import { composeLock } from './lock-script.ts'
-import type { Shell } from './shell.ts'
+import type { RootShell } from './shell.ts'
 import { talk, type Talk } from './talk.ts'
 
 /** Much shorter than `silenceSeconds` in lock-script.ts, after which the host releases the lock. */
 const keepAliveMs = 15_000
 const releaseTimeoutMs = 5_000
 
+/**
+ * Takes the lock that keeps two runs from changing a host at the same time; `fence` identifies the lock and this run.
+ * The command that takes it then runs the scripts in `blocks`, and keeps running to hold the lock. Its stdin carries
+ * keep-alives (`.`), lines for the host's log (`+…`) and the request to end (`q`).
+ */
 export async function takeLock(
-  shell: Shell,
+  shell: RootShell,
   fence: Fence,
   blocks: readonly Script[],
   options: LockOptions,
@@ -26,52 +31,56 @@ export async function takeLock(
   const attempt = { host: shell.host, target: shell.target, what: options.what }
   const nonce = randomBytes(16).toString('hex')
   const output = blockOutput({}, blocks.length, () => tooMuchOutput(attempt, stdoutLimitBytes))
-  let holder: string | undefined
+  let otherHolder: string | undefined
   let code: number | undefined
   try {
-    const heard = await talk(
+    const conversation = await talk(
       shell,
       options,
       composeScript(nonce, composeLock(fence, composeBlocks(blocks, 'stop'))),
       nonce,
       {
         data: output.data,
-        mark: ([word, ...rest], talking) => {
+        // The script reports its state in marks: lines with the nonce. `block` and `end` enclose the output of one
+        // script. `held`: another run has the lock. `stuck`: a script of an earlier run cannot be ended.
+        mark: ([word, ...rest], ownConversation) => {
           if (word === 'block') output.begin(Number(rest[0]))
           else if (word === 'end') output.end(Number(rest[0]), Number(rest[1]))
-          else if (word === 'held') holder = rest.join(' ')
-          else if (word === 'stuck') talking.fail(scriptsStuck(attempt))
+          else if (word === 'held') otherHolder = rest.join(' ')
+          else if (word === 'stuck') ownConversation.fail(scriptsStuck(attempt))
         },
       },
     )
-    const keepAlive = startKeepAlive(heard)
+    const keepAlive = startKeepAlive(conversation)
     try {
-      await heard.done
+      // The blocks are done, but the process lives on until `conversation.ended`.
+      await conversation.done
     } catch (error) {
       clearInterval(keepAlive)
       throw error
     }
     code = output.results.find((result) => result.code !== 0)?.code ?? 0
-    if (holder !== undefined) {
+    if (otherHolder !== undefined) {
       clearInterval(keepAlive)
-      heard.close()
-      return { kind: 'held-by-other', holder: holder === '' ? 'an unknown controller' : holder }
+      conversation.close()
+      return { kind: 'held-by-other', holder: otherHolder === '' ? 'an unknown controller' : otherHolder }
     }
-    const result = { blocks: output.results, stderr: heard.stderr(), durationMs: performance.now() - startedMs }
-    const { promise: lost, resolve: lose } = Promise.withResolvers<Error>()
+    const result = { blocks: output.results, stderr: conversation.stderr(), durationMs: performance.now() - startedMs }
+    const { promise: lost, resolve: reportLost } = Promise.withResolvers<Error>()
     let released = false
     let hasEnded = false
-    void heard.ended.then((ending) => {
+    void conversation.ended.then((ending) => {
       hasEnded = true
       clearInterval(keepAlive)
-      if (!released) lose(holderGone({ ...attempt, what: 'hold the lock' }, ending, heard.stderr()))
+      if (!released) reportLost(lockHolderExited({ ...attempt, what: 'hold the lock' }, ending, conversation.stderr()))
     })
-    const closeLog = fence.log?.open(shell.host, (line) => void heard.send(Buffer.from(`+${line}\n`)))
+    const closeLog = fence.log?.open(shell.host, (line) => void conversation.send(Buffer.from(`+${line}\n`)))
     const release = async (): Promise<void> => {
-      if (!released) closeLog?.(!hasEnded && !options.signal.aborted)
+      const isStillHeld = !hasEnded && !options.signal.aborted
+      if (!released) closeLog?.(isStillHeld)
       released = true
       clearInterval(keepAlive)
-      await endHolder(heard)
+      await endHolder(conversation)
     }
     return { kind: 'locked', result, lost, release }
   } finally {
@@ -79,16 +88,19 @@ export async function takeLock(
   }
 }
 
-function startKeepAlive(heard: Talk): NodeJS.Timeout {
-  return setInterval(() => void heard.send(Buffer.from('.')), keepAliveMs)
+function startKeepAlive(conversation: Talk): NodeJS.Timeout {
+  return setInterval(() => void conversation.send(Buffer.from('.')), keepAliveMs)
 }
 
 /** Ends the process that holds the lock, and waits for its end, so that the lock is free afterwards. */
-async function endHolder(heard: Talk): Promise<void> {
+async function endHolder(conversation: Talk): Promise<void> {
   // Any byte other than a keep-alive or the start of a line of the log ends the process
-  void heard.send(Buffer.from('q'))
-  const patience = new AbortController()
-  await Promise.race([heard.ended, sleep(releaseTimeoutMs, undefined, { signal: patience.signal }).catch(() => {})])
-  patience.abort()
-  heard.close()
+  void conversation.send(Buffer.from('q'))
+  const cancelTimer = new AbortController()
+  await Promise.race([
+    conversation.ended,
+    sleep(releaseTimeoutMs, undefined, { signal: cancelTimer.signal }).catch(() => {}),
+  ])
+  cancelTimer.abort()
+  conversation.close()
 }

@@ -1,21 +1,22 @@
 import { unlessAborted } from '../unless-aborted.ts'
 import { printedPrompt, readyLine } from './command.ts'
-import { connectionLost, type Attempt } from './failures.ts'
+import { connectionLost, type CommandAttempt } from './failures.ts'
 import type { Limit } from './limit.ts'
 import type { Process } from './process.ts'
 import { tail } from './tail.ts'
 
-const saidLimitBytes = 4 * 1024
+const outputLimitBytes = 4 * 1024
 
 /** Resolves when the shell on the host is ready for a script. Rejects if the session could not be opened. */
 export async function untilReady(
   process: Process,
   token: string,
-  attempt: Attempt,
+  attempt: CommandAttempt,
   { signal, startup }: Pick<Limit, 'signal' | 'startup'>,
 ): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>()
-  const [stdout, stderr] = [tail(saidLimitBytes), tail(saidLimitBytes)]
+  const stdout = tail(outputLimitBytes)
+  const stderr = tail(outputLimitBytes)
   const onStdout = (chunk: Buffer): void => {
     stdout.add(chunk)
     if (stdout.text().includes(readyLine(token))) resolve()

@@ -1,10 +1,10 @@
-import type { Attempt } from './failures.ts'
+import type { CommandAttempt } from './failures.ts'
 import type { Limit } from './limit.ts'
 import type { Process } from './process.ts'
-import type { Beside } from './sudo/beside.ts'
+import type { SudoBypass } from './sudo/beside.ts'
 
 /** Starts root shells on a host, over either transport. */
-export interface Shell extends Reports {
+export interface RootShell extends Reports {
   host: string
   /** `user@host:port`. */
   target: string
@@ -12,10 +12,10 @@ export interface Shell extends Reports {
   /** Whether commands run through sudo, which may record their input and output. */
   usesSudo: boolean
   /**
-   * Starts a shell that reads a script from stdin, and resolves when the shell is ready. With `beside`, the caller must
-   * send the script as a frame.
+   * Starts a shell that reads a script from stdin, and resolves when the shell is ready. `beside` names private content
+   * that must bypass sudo's logging. With it, the caller must wrap the script with `scriptFrame`.
    */
-  launch: (attempt: Attempt, limit: Limit, beside?: Beside) => Promise<Process>
+  launch: (attempt: CommandAttempt, limit: Limit, beside?: SudoBypass) => Promise<Process>
 }
 
 export interface Reports {

@@ -5,10 +5,10 @@ import {
   hangingLogin,
   hangingSudo,
   noShell,
-  resolvingSteps,
+  slowSudoAdvice,
   scriptNotRead,
   unresolvedName,
-  type Attempt,
+  type CommandAttempt,
 } from './failures.ts'
 import type { Ending, Process } from './process.ts'
 import type { Warning } from './shell.ts'
@@ -25,30 +25,36 @@ export interface Startup {
   /** Returns a warning if sudo took long to start our shell. `stderr`: that of the whole command. */
   delay(host: string, stderr: string): Warning | undefined
   /** Returns the error for a command that ended before our script began. */
-  failure(attempt: Attempt, ending: Ending): DeployError
+  failure(attempt: CommandAttempt, ending: Ending): DeployError
   /** Returns the error for a command whose script had not begun at the deadline. */
-  timeout(attempt: Attempt, timeoutMs: number): DeployError
+  timeout(attempt: CommandAttempt, timeoutMs: number): DeployError
 }
 
 const limitBytes = 4 * 1024
 /** The first DNS server that does not answer costs 5 s. */
 const slowMs = 4500
 
+/**
+ * Tells the phases of the start apart by two lines on stdout: the login shell prints `login-TOKEN` before it runs sudo,
+ * and the shell that reads our script prints `ready-TOKEN`.
+ */
 export function startup(): Startup {
-  const [stdout, stderr] = [tail(limitBytes), tail(limitBytes)]
-  let heard: Process | undefined
+  const stdout = tail(limitBytes)
+  const stderr = tail(limitBytes)
+  let recordedProcess: Process | undefined
   let hasBegun = false
   let inSudoSinceMs: number | undefined
   let sudoMs: number | undefined
+  /** The recorded output without our own lines and prompt. */
   const output = (): string =>
     `${stdout.text().replaceAll(/(login|ready)-[0-9a-z]+\n/g, '')}\n${stderr.text().replace(printedPrompt, '')}`.trim()
-  const wasAsked = (): boolean => printedPrompt.test(stderr.text())
+  const hasSudoPrompted = (): boolean => printedPrompt.test(stderr.text())
   const isReady = (): boolean => /ready-[0-9a-z]+$/m.test(stdout.text())
-  const isInSudo = (): boolean => !isReady() && (/login-[0-9a-z]+$/m.test(stdout.text()) || wasAsked())
+  const isInSudo = (): boolean => !isReady() && (/login-[0-9a-z]+$/m.test(stdout.text()) || hasSudoPrompted())
   return {
     listen(process) {
-      if (heard === process) return
-      heard = process
+      if (recordedProcess === process) return
+      recordedProcess = process
       process.stdout.on('data', (chunk: Buffer) => {
         if (hasBegun) return
         stdout.add(chunk)
@@ -60,10 +66,10 @@ export function startup(): Startup {
     },
     begin: () => void (hasBegun = true),
     hasBegun: () => hasBegun,
-    delay(host, output) {
-      const name = unresolvedName(output)
-      // Before it sends a shared password, a command waits for other hosts
-      const isSlow = sudoMs !== undefined && sudoMs > slowMs && (name !== undefined || !wasAsked())
+    delay(host, commandStderr) {
+      const name = unresolvedName(commandStderr)
+      // If sudo asked for a password, the delay may come from waiting for another host to try that password first.
+      const isSlow = sudoMs !== undefined && sudoMs > slowMs && (name !== undefined || !hasSudoPrompted())
       if (!isSlow) return undefined
       return {
         host,
@@ -72,7 +78,7 @@ export function startup(): Startup {
           name === undefined
             ? 'sudo takes several seconds to start a command'
             : `sudo cannot resolve ${name}, the name of its own host, so each command waits for DNS`,
-        next: resolvingSteps(host, name),
+        next: slowSudoAdvice(host, name),
       }
     },
     failure(attempt, ending) {

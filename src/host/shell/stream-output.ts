@@ -4,13 +4,20 @@ import { finished } from 'node:stream/promises'
 import { frameParser } from './frames.ts'
 import { tail } from './tail.ts'
 
-/** A command's stdout or stderr between the two marks. It is read only as fast as the receiver accepts it. */
+/**
+ * A command's stdout or stderr. Our script encloses it in two marks, `begin` and `done`: lines that start with a random
+ * nonce. The output is read only as fast as the receiver accepts it.
+ */
 export interface CommandOutput {
+  /** Resolves when the mark `begin` has arrived. */
   begun: Promise<void>
   hasBegun(): boolean
-  /** Resolves when all output has been accepted, with the value of the last mark, which is the exit code on stdout. */
+  /**
+   * Resolves after the mark `done`, once all output has been accepted. Has the value of that mark: on stdout, the exit
+   * code.
+   */
   done: Promise<string>
-  /** The value of the last mark if it has arrived, even if output before it is still pending. */
+  /** The value of the mark `done` as soon as it has arrived, even if output before it is still pending. */
   lastMark(): string | undefined
   /** Settles when the stream has ended. */
   ended: Promise<unknown>
@@ -24,60 +31,64 @@ export interface CommandOutput {
 
 const beforeLimitBytes = 4 * 1024
 
+/**
+ * Passes the output between the marks to `deliver`, and pauses while its promise is pending. `received` gets the size
+ * of every chunk, for statistics.
+ */
 export function commandOutput(
   readable: Readable,
   nonce: string,
-  handOn: (bytes: Uint8Array) => Promise<void> | undefined,
+  deliver: (bytes: Uint8Array) => Promise<void> | undefined,
   received: (bytes: number) => void,
 ): CommandOutput {
   const before = tail(beforeLimitBytes)
   const { promise: begun, resolve: begin } = Promise.withResolvers<void>()
   const { promise: done, resolve: finish } = Promise.withResolvers<string>()
-  let phase: 'before' | 'within' | 'behind' = 'before'
+  let phase: 'before' | 'within' | 'after' = 'before'
   let lastMark: string | undefined
   let isDiscarded = false
-  let isBusy = false
-  let waiting: Promise<void>[] = []
+  let hasNewOutput = false
+  let pendingDeliveries: Promise<void>[] = []
 
   const parse = frameParser(nonce, {
     data(bytes) {
       if (phase === 'before') return before.add(bytes)
       // After the last mark, only background processes of the command can print
-      if (phase === 'behind' || isDiscarded) return
-      const taken = handOn(bytes)
-      if (taken !== undefined) waiting.push(taken)
+      if (phase === 'after' || isDiscarded) return
+      const delivered = deliver(bytes)
+      if (delivered !== undefined) pendingDeliveries.push(delivered)
     },
     mark([word, code = '']) {
       if (word === 'begin') {
         phase = 'within'
         begin()
       } else if (word === 'done') {
-        phase = 'behind'
+        phase = 'after'
         lastMark = code
-        const all = waiting
-        void Promise.all(all).then(() => finish(code))
+        const deliveries = pendingDeliveries
+        void Promise.all(deliveries).then(() => finish(code))
       }
     },
   })
 
-  async function untilTaken(): Promise<void> {
+  async function pauseUntilDelivered(): Promise<void> {
     readable.pause()
-    while (waiting.length > 0 && !isDiscarded) {
-      const all = waiting
-      waiting = []
-      await Promise.race([Promise.all(all), discarded.promise])
+    while (pendingDeliveries.length > 0 && !isDiscarded) {
+      const deliveries = pendingDeliveries
+      pendingDeliveries = []
+      await Promise.race([Promise.all(deliveries), discarded.promise])
     }
     readable.resume()
   }
 
   const discarded = Promise.withResolvers<void>()
   readable.on('data', (chunk: Buffer) => {
-    isBusy = true
+    hasNewOutput = true
     received(chunk.length)
     parse(chunk)
-    if (waiting.length > 0) void untilTaken()
+    if (pendingDeliveries.length > 0) void pauseUntilDelivered()
   })
-  // The stream was paused after waiting for sudo
+  // The code that has waited for sudo has left the stream paused, so a listener alone does not start it.
   readable.resume()
   return {
     begun,
@@ -87,9 +98,9 @@ export function commandOutput(
     ended: finished(readable, { writable: false }).catch(() => {}),
     busy() {
       // After `discard`, the stream may stay paused forever.
-      const was = !isDiscarded && (isBusy || readable.isPaused())
-      isBusy = false
-      return was
+      const wasBusy = !isDiscarded && (hasNewOutput || readable.isPaused())
+      hasNewOutput = false
+      return wasBusy
     },
     discard() {
       isDiscarded = true

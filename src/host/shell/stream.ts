@@ -5,29 +5,32 @@ import { quote } from '#base/quote.ts'
 import { shellFile } from '#base/shell-file.ts'
 import type { OutputStream, StreamEnd, StreamOptions } from '../host.ts'
 import { unlessAborted } from '../unless-aborted.ts'
-import { connectionLost, endedEarly, type Attempt } from './failures.ts'
+import { connectionLost, endedEarly, type CommandAttempt } from './failures.ts'
 import { limit } from './limit.ts'
 import { write, type Process } from './process.ts'
-import type { Shell } from './shell.ts'
+import type { RootShell } from './shell.ts'
 import type { Startup } from './startup.ts'
 import { commandOutput, type CommandOutput } from './stream-output.ts'
-import { orAborted } from './talk.ts'
+import { launchedUnlessAborted } from './talk.ts'
 
 /** Longer than the host needs to kill a command that ignores SIGTERM. */
-const endingMs = 5000
+const killTimeoutMs = 5000
 /** How long to wait for more output after the end of a command, because a connection may be slow. */
 const quietMs = 2000
 
-/** See `Host.stream`. */
+/**
+ * Runs one command as root and passes its output on as it arrives. On both streams, a script encloses the output in
+ * marks: lines that start with a random nonce. The last mark on stdout has the exit code.
+ */
 export async function streamCommand(
-  shell: Shell,
+  shell: RootShell,
   words: readonly string[],
   options: StreamOptions,
 ): Promise<StreamEnd> {
   const startedMs = performance.now()
   let code: number | undefined
   try {
-    const end = await run(shell, words, options)
+    const end = await runAndStream(shell, words, options)
     if (end.kind === 'exit') code = end.code
     return end
   } finally {
@@ -35,61 +38,65 @@ export async function streamCommand(
   }
 }
 
-async function run(shell: Shell, words: readonly string[], options: StreamOptions): Promise<StreamEnd> {
-  const attempt: Attempt = { host: shell.host, target: shell.target, what: options.what }
+async function runAndStream(shell: RootShell, words: readonly string[], options: StreamOptions): Promise<StreamEnd> {
+  const attempt: CommandAttempt = { host: shell.host, target: shell.target, what: options.what }
   const nonce = randomBytes(16).toString('hex')
   const script = composeStream(nonce, words)
-  const starting = limit(attempt, options, () => '')
+  // The deadline covers only the start of the command, and `settle` ends it.
+  const startLimit = limit(attempt, options, () => '')
   let process: Process | undefined
-  let outputsOf: readonly CommandOutput[] = []
+  let openOutputs: readonly CommandOutput[] = []
   try {
     shell.cost.commands++
-    process = await orAborted(shell.launch(attempt, starting), starting.signal)
-    starting.startup.listen(process)
+    process = await launchedUnlessAborted(shell.launch(attempt, startLimit), startLimit.signal)
+    startLimit.startup.listen(process)
     const [stdout, stderr] = outputs(shell, process, nonce, options)
-    outputsOf = [stdout, stderr]
+    openOutputs = [stdout, stderr]
     shell.cost.bytesSent += script.length
     void write(process, script)
-    const gone = afterEnd(attempt, process, stdout, stderr, starting.startup)
-    gone.catch(() => {})
-    // Do not wait for stderr: both streams share the channel's window, which stdout may have filled already
-    await unlessAborted(Promise.race([stdout.begun, gone]), starting.signal)
-    starting.settle()
-    const done = Promise.all([stdout.done, stderr.done]).then(([code]): StreamEnd => ({
+    const processEnd = afterEnd(attempt, process, stdout, stderr, startLimit.startup)
+    // It may reject when nothing awaits it any more.
+    processEnd.catch(() => {})
+    // Wait only for the first mark on stdout. That on stderr may be held up: both streams share the SSH channel's
+    // window, which stdout may have filled already.
+    await unlessAborted(Promise.race([stdout.begun, processEnd]), startLimit.signal)
+    startLimit.settle()
+    const outputDone = Promise.all([stdout.done, stderr.done]).then(([code]): StreamEnd => ({
       kind: 'exit',
       code: Number(code),
     }))
-    const end = await unlessAborted(Promise.race([done, gone]), options.signal).catch((error: unknown) => {
+    const end = await unlessAborted(Promise.race([outputDone, processEnd]), options.signal).catch((error: unknown) => {
       if (error !== options.signal.reason) throw error
     })
+    // `end` is undefined if the caller has aborted. The command on the host must then be ended.
     if (end !== undefined) return end
-    for (const output of outputsOf) output.discard()
-    return { kind: 'interrupted', ended: await endNow(process, done) }
+    for (const output of openOutputs) output.discard()
+    return { kind: 'interrupted', ended: await endNow(process, outputDone) }
   } catch (error) {
     process?.kill()
-    throw starting.signal.aborted ? starting.signal.reason : error
+    throw startLimit.signal.aborted ? startLimit.signal.reason : error
   } finally {
-    starting.settle()
+    startLimit.settle()
     // Do not wait any longer for a receiver that no longer reads.
-    for (const output of outputsOf) output.discard()
+    for (const output of openOutputs) output.discard()
     process?.close()
   }
 }
 
 function outputs(
-  shell: Shell,
+  shell: RootShell,
   process: Process,
   nonce: string,
   { onOutput }: StreamOptions,
 ): [CommandOutput, CommandOutput] {
-  const of = (stream: OutputStream): CommandOutput =>
+  const outputFor = (stream: OutputStream): CommandOutput =>
     commandOutput(
       process[stream],
       nonce,
       (bytes) => onOutput(stream, bytes),
       (bytes) => void (shell.cost.bytesReceived += bytes),
     )
-  return [of('stdout'), of('stderr')]
+  return [outputFor('stdout'), outputFor('stderr')]
 }
 
 /**
@@ -97,7 +104,7 @@ function outputs(
  * exit code is unknown.
  */
 async function afterEnd(
-  attempt: Attempt,
+  attempt: CommandAttempt,
   process: Process,
   stdout: CommandOutput,
   stderr: CommandOutput,
@@ -106,11 +113,11 @@ async function afterEnd(
   const ending = await process.ended
   // The last output may still be on the network, or wait for a slow receiver
   const isOver = Promise.all([stdout.ended, stderr.ended]).then(() => true)
-  // A timer that is left would delay the end of the program.
-  const patience = new AbortController()
-  const quiet = (): Promise<boolean> => sleep(quietMs, false, { signal: patience.signal }).catch(() => false)
+  // Cancel the timer afterwards, because a pending timer would delay the exit of the program.
+  const cancelTimer = new AbortController()
+  const quiet = (): Promise<boolean> => sleep(quietMs, false, { signal: cancelTimer.signal }).catch(() => false)
   while (stdout.busy() || stderr.busy()) if (await Promise.race([isOver, quiet()])) break
-  patience.abort()
+  cancelTimer.abort()
   if (ending.kind === 'lost') throw connectionLost(attempt, ending.error, stderr.before())
   const exitCode = stdout.lastMark()
   if (exitCode !== undefined) return { kind: 'exit', code: Number(exitCode) }
@@ -119,18 +126,19 @@ async function afterEnd(
 
 /** Ends the command, and returns whether the host confirmed its end. */
 async function endNow(process: Process, done: Promise<unknown>): Promise<boolean> {
+  // Any input makes the script end the command.
   void write(process, Buffer.from('q'))
-  const patience = new AbortController()
-  const late = sleep(endingMs, false, { signal: patience.signal }).catch(() => false)
-  const ended = await Promise.race([done.then(() => true), process.ended.then(({ kind }) => kind !== 'lost'), late])
-  patience.abort()
+  const cancelTimer = new AbortController()
+  const timedOut = sleep(killTimeoutMs, false, { signal: cancelTimer.signal }).catch(() => false)
+  const ended = await Promise.race([done.then(() => true), process.ended.then(({ kind }) => kind !== 'lost'), timedOut])
+  cancelTimer.abort()
   return ended
 }
 
 /**
- * A script that runs the words as one command in the SSH user's environment, with marks before and after its output on
- * both streams. It follows a line with its length. Any later input on stdin, or its end, ends the command and its child
- * processes.
+ * Returns the input for the remote shell: a line with the length of a script, and then that script. It runs the words
+ * as one command in the SSH user's environment, with marks before and after the output on both streams. Any later input
+ * on stdin, or its end, ends the command and its child processes.
  */
 function composeStream(nonce: string, words: readonly string[]): Buffer {
   const text = Buffer.from(
@@ -138,12 +146,12 @@ function composeStream(nonce: string, words: readonly string[]): Buffer {
       `{`,
       `ed_nonce=${quote(nonce)}`,
       `set -- ${words.map(quote).join(' ')}`,
-      stream.replace('SESSION', () => quote(session)),
+      streamScript.replace('SESSION', () => quote(sessionScript)),
       '}',
     ].join('\n'),
   )
   return Buffer.concat([Buffer.from(`${text.length}\n`), text])
 }
 
-const stream = shellFile(import.meta.url, './stream.sh')
-const session = shellFile(import.meta.url, './session.sh')
+const streamScript = shellFile(import.meta.url, './stream.sh')
+const sessionScript = shellFile(import.meta.url, './session.sh')

@@ -6,14 +6,14 @@ export interface Tail {
 
 export function tail(limit: number): Tail {
   let kept: Buffer = Buffer.alloc(0)
-  let cut = false
+  let isTruncated = false
   return {
     add(chunk) {
       kept = Buffer.concat([kept, chunk])
       if (kept.length <= limit) return
       kept = kept.subarray(kept.length - limit)
-      cut = true
+      isTruncated = true
     },
-    text: () => (cut ? `…${kept.toString()}` : kept.toString()),
+    text: () => (isTruncated ? `…${kept.toString()}` : kept.toString()),
   }
 }

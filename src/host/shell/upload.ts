@@ -56,12 +56,12 @@ async function sendFile(file: FilePut, sendAll: (bytes: Uint8Array) => Promise<b
       if (bytes.length < size) throw sourceChanged(file)
       return sendAll(bytes.subarray(0, size))
     })
-  let left = size
+  let remainingBytes = size
   for await (const bytes of createReadStream(path, { end: size - 1, highWaterMark: chunkBytes })) {
-    left -= (bytes as Buffer).length
+    remainingBytes -= (bytes as Buffer).length
     if (!(await sendAll(bytes as Buffer))) return false
   }
-  if (left > 0) throw sourceChanged(file)
+  if (remainingBytes > 0) throw sourceChanged(file)
   return true
 }
 
@@ -78,8 +78,8 @@ async function inChunks(
   send: (bytes: Uint8Array) => Promise<boolean>,
   onSent: (bytes: number) => void,
 ): Promise<boolean> {
-  for (let at = 0; at < bytes.length; at += chunkBytes) {
-    const chunk = bytes.subarray(at, at + chunkBytes)
+  for (let offset = 0; offset < bytes.length; offset += chunkBytes) {
+    const chunk = bytes.subarray(offset, offset + chunkBytes)
     if (!(await send(chunk))) return false
     onSent(chunk.length)
   }

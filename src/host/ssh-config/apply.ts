@@ -6,51 +6,59 @@ import { expandHome } from '#base/home.ts'
 import { ownUser } from '#base/own-user.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { knownHostsFiles } from '../known-hosts/files.ts'
-import { stderrOf, agentOf, keysOf, userOf } from './login-settings.ts'
+import { stderrOf, agentOf, existingKeyFiles, userOf } from './login-settings.ts'
 import { isPlainWord } from './proxy-command.ts'
-import { refuseUnreadable } from './refuse-unreadable.ts'
+import { refuseUnreadableConfig } from './refuse-unreadable.ts'
 import { expandPath } from './tokens.ts'
 import { refuseIgnoredConfig } from './without-ssh.ts'
 
 /**
- * Adds the settings of the OpenSSH configuration that the inventory does not set. `ssh -G` reads them, because it
- * supports Match, Include and tokens. `passed` are the hosts behind this one: `Host *` may set a jump host also for
- * that jump host itself.
+ * Completes the inventory's SSH settings for a host with those of the user's OpenSSH configuration. `ssh -G` reads
+ * them, because it supports Match, Include and tokens.
+ *
+ * The function calls itself for each jump host, with the hosts that are reached through it in `hostsBehind`. That list
+ * prevents an endless recursion if `Host *` sets a jump host, which then also applies to the jump host itself.
  */
-export async function applySshConfig(target: SshTarget, passed: readonly string[] = []): Promise<SshTarget> {
-  const settings = await askSsh(target)
-  const one = (keyword: string): string | undefined => settings.get(keyword)?.[0]
-  const open = (key: SshTarget['defaulted'][number]): boolean => target.defaulted.includes(key)
-  const jump = open('jump') && !passed.includes(target.host) ? hops(one('proxyjump') ?? 'none', target) : target.jump
+export async function applySshConfig(target: SshTarget, hostsBehind: readonly string[] = []): Promise<SshTarget> {
+  const settings = await readSshSettings(target)
+  const firstValue = (keyword: string): string | undefined => settings.get(keyword)?.[0]
+  // `defaulted` lists the settings that the inventory does not set.
+  const isUnset = (key: SshTarget['defaulted'][number]): boolean => target.defaulted.includes(key)
+  const jump =
+    isUnset('jump') && !hostsBehind.includes(target.host)
+      ? parseProxyJump(firstValue('proxyjump') ?? 'none', target)
+      : target.jump
   // Only the first jump host may itself be behind another one
   const chain = jump.map((hop, index) =>
     applySshConfig(index === 0 ? hop : { ...hop, defaulted: hop.defaulted.filter((key) => key !== 'jump') }, [
-      ...passed,
+      ...hostsBehind,
       target.host,
     ]),
   )
-  const found = {
+  const resolved = {
     ...target,
+    // The configuration must not be applied a second time.
     config: false as const,
-    host: one('hostname') ?? target.host,
-    port: open('port') ? Number(one('port') ?? target.port) : target.port,
-    user: open('user') ? userOf(target, one('user')) : target.user,
+    host: firstValue('hostname') ?? target.host,
+    port: isUnset('port') ? Number(firstValue('port') ?? target.port) : target.port,
+    user: isUnset('user') ? userOf(target, firstValue('user')) : target.user,
+    // Flatten the chain: a jump host's own jump hosts come before it.
     jump: (await Promise.all(chain)).flatMap((hop) => [...hop.jump, { ...hop, jump: [] }]),
   }
-  const hostKeyAlias = one('hostkeyalias')
-  const tokens = { ...found, calledHost: target.host, ...(hostKeyAlias !== undefined && { hostKeyAlias }) }
-  const path = (text: string): string => expandHome(expandPath(text, tokens))
-  const knownHosts = { user: one('userknownhostsfile'), global: one('globalknownhostsfile') }
-  const command = one('proxycommand') ?? 'none'
+  const hostKeyAlias = firstValue('hostkeyalias')
+  const tokens = { ...resolved, calledHost: target.host, ...(hostKeyAlias !== undefined && { hostKeyAlias }) }
+  const expand = (text: string): string => expandHome(expandPath(text, tokens))
+  const knownHosts = { user: firstValue('userknownhostsfile'), global: firstValue('globalknownhostsfile') }
+  const command = firstValue('proxycommand') ?? 'none'
   return {
-    ...found,
-    key: open('key') ? await keysOf(target, settings.get('identityfile'), path) : target.key,
-    agent: open('agent') ? agentOf(target, one('identityagent'), path) : target.agent,
-    knownHosts: open('knownHosts') ? knownHostsFiles(knownHosts, target.knownHosts, path) : target.knownHosts,
-    ...(one('identitiesonly') === 'yes' && { identitiesOnly: true as const }),
+    ...resolved,
+    key: isUnset('key') ? await existingKeyFiles(target, settings.get('identityfile'), expand) : target.key,
+    agent: isUnset('agent') ? agentOf(target, firstValue('identityagent'), expand) : target.agent,
+    knownHosts: isUnset('knownHosts') ? knownHostsFiles(knownHosts, target.knownHosts, expand) : target.knownHosts,
+    ...(firstValue('identitiesonly') === 'yes' && { identitiesOnly: true as const }),
     ...(hostKeyAlias !== undefined && { hostKeyAlias }),
-    ...(open('jump') &&
-      found.jump.length === 0 &&
+    ...(isUnset('jump') &&
+      resolved.jump.length === 0 &&
       command !== 'none' && {
         proxyCommand: withName(command, target.host),
       }),
@@ -65,9 +73,16 @@ function withName(command: string, calledHost: string): string {
 }
 
 /** Parses the value of ProxyJump, such as `user@first:22,second`. */
-function hops(jump: string, target: SshTarget): SshTarget[] {
+function parseProxyJump(jump: string, target: SshTarget): SshTarget[] {
   if (jump === 'none') return target.jump
-  const { password: _password, proxyCommand: _command, hostKeyAlias: _alias, inherited: _keys, ...inherited } = target
+  // A jump host takes the target's settings, except those that belong to that one host.
+  const {
+    password: _password,
+    proxyCommand: _command,
+    hostKeyAlias: _alias,
+    inherited: _keys,
+    ...sharedSettings
+  } = target
   return jump.split(',').map((word) => {
     const [, user, host, port] = /^(?:ssh:\/\/)?(?:(.*)@)?(\[.*\]|[^:]*)(?::(\d+))?\/?$/.exec(word) ?? []
     const unset: SshTarget['defaulted'] = ['host', 'jump', 'config']
@@ -75,7 +90,7 @@ function hops(jump: string, target: SshTarget): SshTarget[] {
     if (port === undefined) unset.push('port')
     for (const key of ['key', 'agent', 'knownHosts'] as const) if (target.defaulted.includes(key)) unset.push(key)
     return {
-      ...inherited,
+      ...sharedSettings,
       host: (host ?? word).replace(/^\[|\]$/g, ''),
       port: Number(port ?? 22),
       user: user ?? ownUser().username,
@@ -86,10 +101,10 @@ function hops(jump: string, target: SshTarget): SshTarget[] {
   })
 }
 
-async function askSsh({ config, host, port, user, defaulted }: SshTarget): Promise<Map<string, string[]>> {
+async function readSshSettings({ config, host, port, user, defaulted }: SshTarget): Promise<Map<string, string[]>> {
   const settings = new Map<string, string[]>()
   if (config === false) return settings
-  await refuseUnreadable(expandHome(config))
+  await refuseUnreadableConfig(expandHome(config))
   let stdout: string
   // ssh needs the user and port of the inventory for `Match user` and tokens
   const login = [
@@ -100,27 +115,29 @@ async function askSsh({ config, host, port, user, defaulted }: SshTarget): Promi
   try {
     ;({ stdout } = await promisify(execFile)('ssh', words, { timeout: 10_000 }))
   } catch (error) {
-    const missing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
-    if (!missing || !defaulted.includes('config')) throw notUnderstood(config, host, missing, error)
+    const isSshMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
+    if (!isSshMissing || !defaulted.includes('config')) throw notUnderstood(config, host, isSshMissing, error)
     // OpenSSH need not be installed if the default configuration is only about other hosts
     await refuseIgnoredConfig(config, { host, port, defaulted })
     return settings
   }
   for (const line of stdout.split('\n')) {
-    const at = line.indexOf(' ')
-    const keyword = line.slice(0, at)
-    settings.set(keyword, [...(settings.get(keyword) ?? []), line.slice(at + 1)])
+    const space = line.indexOf(' ')
+    const keyword = line.slice(0, space)
+    settings.set(keyword, [...(settings.get(keyword) ?? []), line.slice(space + 1)])
   }
   return settings
 }
 
-function notUnderstood(config: string, host: string, missing: boolean, cause: unknown): DeployError {
+function notUnderstood(config: string, host: string, isSshMissing: boolean, cause: unknown): DeployError {
   return new DeployError({
     host,
-    message: missing ? 'ssh.config needs OpenSSH’s `ssh` on this machine' : `ssh does not understand ${config}`,
+    message: isSshMissing ? 'ssh.config needs OpenSSH’s `ssh` on this machine' : `ssh does not understand ${config}`,
     tried: `ssh -G -F ${config} ${host}`,
     answered: stderrOf(cause),
-    next: missing ? 'install openssh-client, or set ssh.config: false' : 'correct the file, or set ssh.config: false',
+    next: isSshMissing
+      ? 'install openssh-client, or set ssh.config: false'
+      : 'correct the file, or set ssh.config: false',
     exitCode: exitCode.usage,
     cause,
   })

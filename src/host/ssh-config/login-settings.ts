@@ -4,28 +4,33 @@ import { ownUser } from '#base/own-user.ts'
 import type { SshTarget } from '#inventory/model.ts'
 
 /**
- * Returns the user for a login for which the inventory sets none. `ssh -G` also prints ssh's defaults: a jump host then
- * uses the values of the host behind it.
+ * Returns the SSH user if the inventory sets none. `printed` is the value from `ssh -G`, which prints ssh's effective
+ * configuration. A jump host inherits some settings from the host behind it, which `inherited` lists. It keeps the
+ * inherited user if ssh prints only its default, the local user.
  */
 export function userOf({ user, inherited }: SshTarget, printed: string | undefined): string {
   if (printed === undefined) return user
   return printed === ownUser().username && inherited?.includes('user') === true ? user : printed
 }
 
-/** A jump host is also offered the keys that ssh would offer, as it may not accept those of the host behind it. */
-export async function keysOf(
+/**
+ * Returns the key files that exist. A jump host that inherits the keys of the host behind it is also offered ssh's own
+ * choice of keys, because it may not accept the inherited ones.
+ */
+export async function existingKeyFiles(
   { key, inherited }: SshTarget,
   printed: readonly string[] = [],
   path: (text: string) => string,
 ): Promise<string[]> {
-  const own = await existing((printed.length === 0 ? key : printed).map(path))
-  if (inherited?.includes('key') !== true) return own
+  const existingKeys = await existing((printed.length === 0 ? key : printed).map(path))
+  if (inherited?.includes('key') !== true) return existingKeys
   const areDefaults = printed.every((file) => defaultKey.test(file))
-  return [...new Set(areDefaults ? [...key, ...own] : [...own, ...key])]
+  return [...new Set(areDefaults ? [...key, ...existingKeys] : [...existingKeys, ...key])]
 }
 
 const defaultKey = /\/\.ssh\/id_[a-z0-9_]+$/
 
+/** Returns the agent's socket according to ssh's `IdentityAgent`, or false for none. `path` expands `~` and tokens. */
 export function agentOf(
   { agent }: SshTarget,
   setting: string | undefined,
@@ -38,14 +43,14 @@ export function agentOf(
 }
 
 async function existing(files: string[]): Promise<string[]> {
-  const found = await Promise.all(
+  const matches = await Promise.all(
     files.map(async (file) => {
       // If the private key is in an agent, only its public file may exist
       const results = await Promise.allSettled([access(file), access(`${file}.pub`)])
       return results.some(({ status }) => status === 'fulfilled') ? [file] : []
     }),
   )
-  return found.flat()
+  return matches.flat()
 }
 
 /** For the error if `ssh -G` fails. */

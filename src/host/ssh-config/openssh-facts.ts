@@ -5,7 +5,7 @@ import { DeployError, exitCode } from '#base/errors.ts'
 import { expandHome } from '#base/home.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { knownHostsFiles } from '../known-hosts/files.ts'
-import { stderrOf, agentOf, keysOf, userOf } from './login-settings.ts'
+import { stderrOf, agentOf, existingKeyFiles, userOf } from './login-settings.ts'
 import { isPlainWord } from './proxy-command.ts'
 import { expandPath } from './tokens.ts'
 
@@ -27,26 +27,28 @@ export async function askOpenSsh(
       ? notInstalled(name)
       : notUnderstood(name, error)
   }
-  const all = (keyword: string): string[] =>
+  const allValues = (keyword: string): string[] =>
     stdout.split('\n').flatMap((line) => (line.startsWith(`${keyword} `) ? line.slice(keyword.length + 1).trim() : []))
-  const one = (keyword: string): string | undefined => all(keyword)[0] || undefined
-  const hostKeyAlias = one('hostkeyalias')
-  const found = {
+  const firstValue = (keyword: string): string | undefined => allValues(keyword)[0] || undefined
+  const hostKeyAlias = firstValue('hostkeyalias')
+  const resolved = {
     ...target,
-    host: one('hostname') ?? target.host,
-    port: Number(one('port') ?? target.port),
-    user: userOf(target, one('user')),
+    host: firstValue('hostname') ?? target.host,
+    port: Number(firstValue('port') ?? target.port),
+    user: userOf(target, firstValue('user')),
     ...(hostKeyAlias !== undefined && { hostKeyAlias }),
   }
-  const path = (text: string): string => expandHome(expandPath(text, { ...found, calledHost: target.host }))
-  const files = { user: one('userknownhostsfile'), global: one('globalknownhostsfile') }
-  const isSet = !target.defaulted.includes('knownHosts')
+  const path = (text: string): string => expandHome(expandPath(text, { ...resolved, calledHost: target.host }))
+  const files = { user: firstValue('userknownhostsfile'), global: firstValue('globalknownhostsfile') }
+  const inventorySetsKnownHosts = !target.defaulted.includes('knownHosts')
   return {
-    ...found,
-    forks: one('forkafterauthentication') === 'yes',
-    ...(target.inherited?.includes('key') === true && { key: await keysOf(target, all('identityfile'), path) }),
-    ...(target.inherited?.includes('agent') === true && { agent: agentOf(target, one('identityagent'), path) }),
-    knownHosts: isSet ? target.knownHosts : knownHostsFiles(files, target.knownHosts, path),
+    ...resolved,
+    forks: firstValue('forkafterauthentication') === 'yes',
+    ...(target.inherited?.includes('key') === true && {
+      key: await existingKeyFiles(target, allValues('identityfile'), path),
+    }),
+    ...(target.inherited?.includes('agent') === true && { agent: agentOf(target, firstValue('identityagent'), path) }),
+    knownHosts: inventorySetsKnownHosts ? target.knownHosts : knownHostsFiles(files, target.knownHosts, path),
   }
 }
 

@@ -5,7 +5,7 @@ import { Duplex, type Readable, type Writable } from 'node:stream'
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { tail } from '../shell/tail.ts'
-import type { Reached } from './reach.ts'
+import type { SshdConnection } from './reach.ts'
 import { expandTokens } from './tokens.ts'
 
 /** Connects through the ProxyCommand of the OpenSSH configuration. */
@@ -14,7 +14,7 @@ export async function throughCommand(
   target: SshTarget,
   command: string,
   signal: AbortSignal,
-): Promise<Reached> {
+): Promise<SshdConnection> {
   const { host, user } = target
   // Host name and user are inserted into a shell command, so they must not contain another command
   if (![host, user].every(isPlainWord)) throw unsafe(name, target)
@@ -22,11 +22,13 @@ export async function throughCommand(
   const words = ['-c', withLifeline, 'sh', process.env['SHELL'] ?? '/bin/sh', `exec ${expanded}`]
   // `detached` protects the command from Ctrl-C: the connection may still be needed to end a process on the host
   const child = spawn('/bin/sh', words, { signal, killSignal: 'SIGTERM', detached: true, stdio: Array(4).fill('pipe') })
+  // The lifeline is a fourth pipe, which carries no data. Closing it ends the command (see `withLifeline`).
   const [stdin, stdout, stderr, lifeline] = child.stdio as unknown as [Writable, Readable, Readable, Duplex]
   const errors = tail(4096)
   stderr.on('data', (chunk: Buffer) => errors.add(chunk))
   const ended = new Promise<{ isMissing: boolean; text: string }>((resolve) => {
     child.once('error', (error) => resolve({ isMissing: true, text: error.message }))
+    // A shell exits with 126 or 127 if it cannot execute or find the command.
     child.once('close', (code) => resolve({ isMissing: code === 126 || code === 127, text: `exit code ${code}` }))
   })
   for (const stream of [stdin, lifeline]) stream.on('error', () => {})
@@ -37,8 +39,8 @@ export async function throughCommand(
   try {
     // sshd sends the first line. If nothing arrives and the command ends, it could not be run
     await Promise.race([once(stdout, 'readable', { signal }).catch(() => signal.throwIfAborted()), ended])
-    const how = stdout.readableLength === 0 ? await ended : { isMissing: false, text: '' }
-    if (how.isMissing) throw failed(name, expanded, how.text, errors.text())
+    const ending = stdout.readableLength === 0 ? await ended : { isMissing: false, text: '' }
+    if (ending.isMissing) throw failed(name, expanded, ending.text, errors.text())
   } catch (error) {
     socket.destroy()
     throw signal.aborted ? signal.reason : error

@@ -7,14 +7,14 @@ import type { SshTarget } from '#inventory/model.ts'
 import { throughCommand } from './proxy-command.ts'
 
 /** A new connection to an sshd, before the first line from it. */
-export interface Reached {
+export interface SshdConnection {
   socket: Duplex
   /** Returns the stderr of the ProxyCommand, if one made the connection. */
   stderr?: () => string
 }
 
 /** Connects to a host's sshd from the controller. */
-export async function reach(name: string, target: SshTarget, signal: AbortSignal): Promise<Reached> {
+export async function reach(name: string, target: SshTarget, signal: AbortSignal): Promise<SshdConnection> {
   if (target.proxyCommand !== undefined) return throughCommand(name, target, target.proxyCommand, signal)
   return { socket: await reachDirectly(name, target.host, target.port, signal) }
 }
@@ -27,20 +27,26 @@ async function reachDirectly(name: string, host: string, port: number, signal: A
   try {
     await promise
   } catch (error) {
-    throw signal.aborted ? signal.reason : unreachable(name, host, port, error)
+    throw signal.aborted ? signal.reason : unreachableError(name, host, port, error)
   }
   socket.off('error', reject)
   return socket
 }
 
 /** `output` is the message of another program about this failure. */
-export function unreachable(name: string, host: string, port: number, cause: unknown, output?: string): DeployError {
+export function unreachableError(
+  name: string,
+  host: string,
+  port: number,
+  cause: unknown,
+  output?: string,
+): DeployError {
   const code = cause instanceof Error && 'code' in cause ? String(cause.code) : ''
   const wording = wordingsFor(host, `${host}, port ${port}`)[code] ?? {
     message: `cannot be reached at ${host}, port ${port} (${cause instanceof Error ? cause.message : code})`,
     next: 'see whether the host is up',
   }
-  return new (silences.has(code) ? HostSilent : DeployError)({
+  return new (noAnswerCodes.has(code) ? HostSilent : DeployError)({
     code: 'ssh-unreachable',
     ...wording,
     next: [...localNetworkHints(code), wording.next],
@@ -51,10 +57,11 @@ export function unreachable(name: string, host: string, port: number, cause: unk
   })
 }
 
-const silences: ReadonlySet<string> = new Set(['ENOTFOUND', 'EHOSTUNREACH', 'ETIMEDOUT'])
+/** With these errors nothing has answered at all, so the host may be switched off or lost (`HostSilent`). */
+const noAnswerCodes: ReadonlySet<string> = new Set(['ENOTFOUND', 'EHOSTUNREACH', 'ETIMEDOUT'])
 
 /** Each message names the address, because `status` and warnings print only the message. */
-const wordingsFor = (host: string, place: string): Record<string, Headline & { next: string }> => ({
+const wordingsFor = (host: string, addressText: string): Record<string, Headline & { next: string }> => ({
   ENOTFOUND: {
     code: 'ssh-name-unknown',
     message: `the name is not known to DNS: ${host}`,
@@ -66,20 +73,23 @@ const wordingsFor = (host: string, place: string): Record<string, Headline & { n
   },
   ECONNREFUSED: {
     code: 'ssh-refused',
-    message: `the connection was refused: nothing listens on ${place}`,
+    message: `the connection was refused: nothing listens on ${addressText}`,
     next: 'see whether sshd runs, and whether it uses this port (ssh.port)',
   },
   EHOSTUNREACH: {
-    message: `no route to the host at ${place}`,
+    message: `no route to the host at ${addressText}`,
     next: 'see whether the host is up; a host behind a bastion needs ssh.jump',
   },
   ENETUNREACH: {
-    message: `no route to its network: ${place}`,
+    message: `no route to its network: ${addressText}`,
     next: 'see whether the network is up; a host behind a bastion needs ssh.jump',
   },
-  ETIMEDOUT: { message: `no answer from ${place}`, next: 'see whether the host is up and no firewall drops the port' },
+  ETIMEDOUT: {
+    message: `no answer from ${addressText}`,
+    next: 'see whether the host is up and no firewall drops the port',
+  },
   ECONNRESET: {
-    message: `the connection was closed immediately by ${place}`,
+    message: `the connection was closed immediately by ${addressText}`,
     next: 'see whether sshd runs on the host, and its log',
   },
 })

@@ -10,21 +10,21 @@ export interface TokensOf extends Pick<SshTarget, 'host' | 'port' | 'user' | 'ho
 }
 
 /** Replaces `%h` and the other tokens of OpenSSH's configuration. Unknown tokens stay unchanged. */
-export function expandTokens(text: string, of: TokensOf): string {
-  return text.replaceAll(/%(.)/g, (token, letter: string) => meaning(letter, of) ?? token)
+export function expandTokens(text: string, context: TokensOf): string {
+  return text.replaceAll(/%(.)/g, (token, letter: string) => tokenValue(letter, context) ?? token)
 }
 
 /** Replaces tokens in the path of a file, which may also contain environment variables. */
-export function expandPath(text: string, of: TokensOf): string {
+export function expandPath(text: string, context: TokensOf): string {
   return text.replaceAll(
     /%(.)|\$\{(\w+)\}/g,
     (token, letter: string | undefined, name: string) =>
-      (letter === undefined ? process.env[name] : meaning(letter, of)) ?? token,
+      (letter === undefined ? process.env[name] : tokenValue(letter, context)) ?? token,
   )
 }
 
-function meaning(letter: string, of: TokensOf): string | undefined {
-  const { host, port, user, calledHost = host, hostKeyAlias = calledHost } = of
+function tokenValue(letter: string, context: TokensOf): string | undefined {
+  const { host, port, user, calledHost = host, hostKeyAlias = calledHost } = context
   const values: Readonly<Record<string, () => string>> = {
     '%': () => '%',
     h: () => host,

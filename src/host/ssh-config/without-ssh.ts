@@ -10,12 +10,12 @@ type Target = Pick<SshTarget, 'host' | 'port' | 'defaulted'>
 /** Without `ssh`, the configuration is not applied, so a connection could reach another machine or skip a jump host. */
 export async function refuseIgnoredConfig(config: string, target: Target): Promise<void> {
   const text = await readFile(expandHome(config), 'utf8').catch(() => '')
-  const found = findSettingFor(text, target)
-  if (found === undefined) return
+  const setting = findSettingFor(text, target)
+  if (setting === undefined) return
   throw new DeployError({
     host: target.host,
     code: 'ssh-config-needs-ssh',
-    message: `${found.keyword} in ${config}:${found.line} may apply to this host, but reading that file needs OpenSSH’s \`ssh\`, which is not installed`,
+    message: `${setting.keyword} in ${config}:${setting.line} may apply to this host, but reading that file needs OpenSSH’s \`ssh\`, which is not installed`,
     next: ['install openssh-client', 'or set ssh.config: false in the inventory, to connect without that file'],
     exitCode: exitCode.usage,
   })

@@ -4,25 +4,25 @@ import type { Duplex } from 'node:stream'
 import type { ClientChannel } from 'ssh2'
 
 import { DeployError } from '#base/errors.ts'
-import type { Attempt } from '../shell/failures.ts'
+import type { CommandAttempt } from '../shell/failures.ts'
 import { connectionLost } from '../shell/failures.ts'
 import type { Ending, Process } from '../shell/process.ts'
-import type { Client } from './client.ts'
+import type { Ssh2Client } from './client.ts'
 import { startCommand } from './internals.ts'
 import { paceIfNear } from './pace.ts'
 import type { Sessions } from './sessions.ts'
 
 /** Starts a command in its own session. If sshd allows no more sessions at the moment, waits for another one to end. */
 export async function openChannel(
-  client: Client,
+  client: Ssh2Client,
   command: string,
-  attempt: Attempt,
+  attempt: CommandAttempt,
   signal: AbortSignal,
 ): Promise<Process> {
   return retryWhileBusy(client.sessions, () => openOnce(client, command, attempt), signal)
 }
 
-/** Tries again while another session may end soon. */
+/** Calls `open` again whenever sshd refuses a session, as long as another session may end soon and make room. */
 export async function retryWhileBusy(
   sessions: Sessions,
   open: () => Promise<Process>,
@@ -34,27 +34,30 @@ export async function retryWhileBusy(
       return await open()
     } catch (error) {
       if (!(error instanceof SessionRefused)) throw error
-      sessions.spare?.()
+      // To save time, an idle shell may have been started for a later command. Close it to make room.
+      sessions.endUnused?.()
       if (!(await sessions.maySucceedSoon())) throw error
     }
   }
 }
 
 /** Starts a command, unless sshd allows no more sessions at the moment. */
-export async function openOnce(client: Client, command: string, attempt: Attempt): Promise<Process> {
+export async function openOnce(client: Ssh2Client, command: string, attempt: CommandAttempt): Promise<Process> {
   const lost = client.ended.then((error) => connectionLost(attempt, error, ''))
   try {
+    // Opening a session takes a round trip, so `client.next` has one ready, and opens the next one right away.
     const session = await Promise.race([client.next.take(), lost])
     if (session instanceof Error) throw session
     const process = start(session, client, command, attempt)
     client.next.open()
     return process
   } catch (error) {
-    throw (await Promise.race([lost, soon()])) ?? refused(attempt, error as Error)
+    // If the connection turns out to be lost, report that instead of a refused session.
+    throw (await Promise.race([lost, shortDelay()])) ?? refused(attempt, error as Error)
   }
 }
 
-function start(channel: ClientChannel, client: Client, command: string, attempt: Attempt): Process {
+function start(channel: ClientChannel, client: Ssh2Client, command: string, attempt: CommandAttempt): Process {
   channel.on('error', () => {})
   client.sessions.begin()
   channel.once('close', () => client.sessions.end())
@@ -69,7 +72,10 @@ function start(channel: ClientChannel, client: Client, command: string, attempt:
     stdout: channel,
     stderr: channel.stderr,
     ended,
+    // A writer waits for this before each chunk, so that keep-alives do not queue behind an upload.
     uplink: () => drained(client.socket),
+    // Called for a command that reads its input slowly. sshd would waste time on a large buffer of unread input, so
+    // send less ahead, unless the host is so distant that much must be in flight.
     expectSlowReading: () => void paceIfNear(client.ssh, channel),
     close: () => void channel.destroy(),
     kill: () => {
@@ -79,17 +85,20 @@ function start(channel: ClientChannel, client: Client, command: string, attempt:
   }
 }
 
-function ending(channel: ClientChannel, client: Client, refusal: () => Error | undefined): Promise<Ending> {
+/** Resolves with how the command has ended. `refusal` returns the error if sshd could not start it. */
+function ending(channel: ClientChannel, client: Ssh2Client, refusal: () => Error | undefined): Promise<Ending> {
   const { promise, resolve } = Promise.withResolvers<Ending>()
   let exit: Ending | undefined
   channel.on('exit', (code: number | null, signal?: string) => {
     exit = code === null ? { kind: 'signal', signal: signal ?? 'a signal' } : { kind: 'exit', code }
     // A background process of the command may keep the channel open. The timer must not delay the end of the program.
-    setTimeout(() => exit && resolve(exit), soonMs).unref()
+    setTimeout(() => exit && resolve(exit), shortDelayMs).unref()
   })
   channel.on('close', () => {
     if (exit !== undefined) return resolve(exit)
-    void Promise.race([client.ended, soon()]).then((error) => resolve({ kind: 'lost', error: error ?? refusal() }))
+    void Promise.race([client.ended, shortDelay()]).then((error) =>
+      resolve({ kind: 'lost', error: error ?? refusal() }),
+    )
   })
   void client.ended.then((error) => resolve(exit ?? { kind: 'lost', error }))
   return promise
@@ -97,28 +106,28 @@ function ending(channel: ClientChannel, client: Client, refusal: () => Error | u
 
 async function drained(socket: Duplex): Promise<void> {
   if (!socket.writableNeedDrain) return
-  const closed = new AbortController()
+  const stopListening = new AbortController()
   try {
     await Promise.race([
-      once(socket, 'drain', { signal: closed.signal }),
-      once(socket, 'close', { signal: closed.signal }),
+      once(socket, 'drain', { signal: stopListening.signal }),
+      once(socket, 'close', { signal: stopListening.signal }),
     ])
   } finally {
-    closed.abort()
+    stopListening.abort()
   }
 }
 
 /** After a lost connection, its channels often end a moment before the connection itself. */
-async function soon(): Promise<undefined> {
-  await new Promise((resolve) => setTimeout(resolve, soonMs))
+async function shortDelay(): Promise<undefined> {
+  await new Promise((resolve) => setTimeout(resolve, shortDelayMs))
 }
 
-const soonMs = 100
+const shortDelayMs = 100
 
 /** sshd refused to open another session on this connection. */
 export class SessionRefused extends DeployError {}
 
-export function refused(attempt: Attempt, cause: Error): SessionRefused {
+export function refused(attempt: CommandAttempt, cause: Error): SessionRefused {
   return new SessionRefused({
     host: attempt.host,
     tried: attempt.what,

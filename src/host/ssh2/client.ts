@@ -11,10 +11,10 @@ import type { Attempts } from '../attempts.ts'
 import { readOffers } from '../auth/key-offers.ts'
 import { login } from '../auth/login.ts'
 import type { Connected } from '../connected.ts'
-import type { ConfirmHostKey, Place } from '../known-hosts/host-key.ts'
+import type { ConfirmHostKey, KnownHostsTarget } from '../known-hosts/host-key.ts'
 import { hostKeyCheck } from '../known-hosts/host-key.ts'
 import { deadline } from '../shell/deadline.ts'
-import type { Reached } from '../ssh-config/reach.ts'
+import type { SshdConnection } from '../ssh-config/reach.ts'
 import { handshake } from './handshake.ts'
 import { nextSession, type NextSession } from './next-session.ts'
 import type { Sessions } from './sessions.ts'
@@ -30,14 +30,19 @@ export interface LoginOptions {
   askPerson?: (question: string) => Promise<Secret>
 }
 
-/** The options of a login, with the results of this run's earlier logins. */
+/**
+ * The options of a login, with the results of this run's earlier logins. `tries` lets one host try a shared password
+ * before the others do, and `past` keeps a refused login from being repeated. Both prevent a locked account.
+ */
 export interface Attempting extends LoginOptions, Attempts {}
 
 /** A logged-in connection. */
-export interface Client extends Connected {
+export interface Ssh2Client extends Connected {
   ssh: SshClient
   socket: Duplex
+  /** Counts the running commands, because sshd allows only a few at the same time (MaxSessions). */
   sessions: Sessions
+  /** A session that is opened in advance for the next command. */
   next: NextSession
 }
 
@@ -45,37 +50,43 @@ export interface Client extends Connected {
 export async function openClient(
   name: string,
   target: SshTarget,
-  reachHost: (signal: AbortSignal) => Promise<Reached>,
+  reachHost: (signal: AbortSignal) => Promise<SshdConnection>,
   options: Attempting,
-  others: readonly Place[] = [],
-): Promise<Client> {
+  others: readonly KnownHostsTarget[] = [],
+): Promise<Ssh2Client> {
+  // Error messages use this in the middle of a sentence, hence the final comma.
   const where = `${target.host}, port ${target.port},`
-  const keys = await readOffers(target, options.revealSecret)
-  let shownKey: Buffer | undefined
-  const limit = deadline(options.timeoutMs, () => silent(name, target, options.timeoutMs, shownKey !== undefined))
-  const signal = AbortSignal.any([options.signal, limit.signal])
+  const userKeys = await readOffers(target, options.revealSecret)
+  let hostKey: Buffer | undefined
+  const loginDeadline = deadline(options.timeoutMs, () =>
+    silent(name, target, options.timeoutMs, hostKey !== undefined),
+  )
+  const signal = AbortSignal.any([options.signal, loginDeadline.signal])
+  // Returns 'dropped' if sshd has closed the connection before it sent its version, so that a new attempt may succeed.
   const logInOn = async (socket: Duplex): Promise<SshClient | 'dropped'> => {
     const { confirmHostKey: confirm, askPerson: ask, tries, past } = options
-    const ways = login(target, {
+    // `whileAsking` pauses the deadline while the login waits for the user, or for another host to try the password
+    // first.
+    const authentication = login(target, {
       name,
-      keys,
-      reveal: (source) => limit.whileAsking(() => options.revealSecret(source)),
-      tries: { ...tries, turn: (...what) => limit.whileAsking(() => tries.turn(...what)) },
+      keys: userKeys,
+      reveal: (source) => loginDeadline.whileAsking(() => options.revealSecret(source)),
+      tries: { ...tries, turn: (...what) => loginDeadline.whileAsking(() => tries.turn(...what)) },
       past: past.of(name, target),
-      askPerson: ask && ((question) => limit.whileAsking(() => ask(question))),
+      askPerson: ask && ((question) => loginDeadline.whileAsking(() => ask(question))),
     })
     // Read known_hosts only now, because a ProxyCommand may have written it.
     const check = await hostKeyCheck(
       name,
       target,
-      confirm && ((...shown) => limit.whileAsking(() => confirm(...shown))),
+      confirm && ((...shown) => loginDeadline.whileAsking(() => confirm(...shown))),
       others,
     )
     signal.throwIfAborted()
     // The handshake would wait forever for the events of a connection that has ended meanwhile.
     if (socket.destroyed || socket.readableEnded) return 'dropped'
-    const verify = async (key: Buffer): Promise<void> => check.verify((shownKey = key))
-    return handshake(socket, target.user, { ...check, verify }, ways, name, where, signal)
+    const verify = async (key: Buffer): Promise<void> => check.verify((hostKey = key))
+    return handshake(socket, target.user, { ...check, verify }, authentication, name, where, signal)
   }
   try {
     for (let attempt = 1; ; attempt++) {
@@ -84,7 +95,7 @@ export async function openClient(
       socket.on('error', () => {})
       try {
         const outcome = await logInOn(socket)
-        if (outcome !== 'dropped') return client(target, outcome, socket, shownKey)
+        if (outcome !== 'dropped') return loggedInClient(target, outcome, socket, hostKey)
       } catch (error) {
         // An open socket or a running ProxyCommand would keep the process from exiting.
         socket.destroy()
@@ -93,37 +104,39 @@ export async function openClient(
       socket.destroy()
       // sshd drops new connections at random during many simultaneous logins (MaxStartups)
       if (attempt === dropsTolerated) throw dropped(name, where, stderr?.())
+      // Wait longer each time, and at random, so that the logins spread out.
       await sleep(attempt * 200 + Math.random() * 300, undefined, { signal })
     }
   } catch (error) {
     throw signal.aborted ? signal.reason : error
   } finally {
-    limit.clear()
+    loginDeadline.clear()
   }
 }
 
+/** How many times to connect if sshd closes the connection before it has sent its version. */
 export const dropsTolerated = 8
-const farewellMs = 2000
+const disconnectGraceMs = 2000
 
-function client(target: SshTarget, ssh: SshClient, socket: Duplex, hostKey: Buffer | undefined): Client {
+function loggedInClient(target: SshTarget, ssh: SshClient, socket: Duplex, hostKey: Buffer | undefined): Ssh2Client {
   const hostKeys = hostKey === undefined ? [] : [hostKey.toString('base64')]
   const end = (): void => {
     ssh.end()
     // Let this process exit without waiting for the server to acknowledge the disconnect.
     if (socket instanceof Socket) socket.unref()
     // A host that no longer answers must not delay the end of this process
-    setTimeout(() => socket.destroy(), farewellMs).unref()
+    setTimeout(() => socket.destroy(), disconnectGraceMs).unref()
   }
-  return { target, hostKeys, ssh, socket, ended: ending(ssh), end, sessions: sessions(), next: nextSession(ssh) }
+  return { target, hostKeys, ssh, socket, ended: untilClosed(ssh), end, sessions: sessions(), next: nextSession(ssh) }
 }
 
-function ending(client: SshClient): Promise<Error | undefined> {
+function untilClosed(client: SshClient): Promise<Error | undefined> {
   let cause: Error | undefined
   client.on('error', (error: Error) => (cause ??= error))
   return new Promise((resolve) => client.on('close', () => resolve(cause)))
 }
 
-/** `hasAnswered`: sshd has shown its host key, so only the login hangs. */
+/** The error for a login that has timed out. `hasAnswered`: sshd has shown its host key, so only the login hangs. */
 export function silent(name: string, target: SshTarget, timeoutMs: number, hasAnswered = false): DeployError {
   return new (hasAnswered ? DeployError : HostSilent)({
     host: name,
@@ -136,6 +149,9 @@ export function silent(name: string, target: SshTarget, timeoutMs: number, hasAn
   })
 }
 
+/**
+ * The error for an sshd that has closed each of our connections before the login. `stderr` is that of a ProxyCommand.
+ */
 export function dropped(name: string, where: string, stderr: string | undefined): DeployError {
   return new DeployError({
     host: name,

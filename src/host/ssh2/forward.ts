@@ -7,7 +7,7 @@ import { DeployError, HostSilent } from '#base/errors.ts'
 /** sshd does not forward connections (`AllowTcpForwarding no`, `PermitOpen`, `restrict`). */
 export class ForwardingRefused extends DeployError {}
 
-/** Opens a TCP connection through the host's sshd. */
+/** Opens a TCP connection through the host's sshd. `from` is the name of that host, for error messages. */
 export async function forward(
   client: Client,
   address: string,
@@ -36,8 +36,13 @@ export async function forward(
   }
 }
 
+/** The reason code with which sshd refuses a channel that its configuration forbids (RFC 4254, 5.1). */
 export const administrativelyProhibited = 1
 
+/**
+ * The error for a failed forwarding: sshd forbids it, or cannot reach the target. It is a `HostSilent` if the target
+ * gives no answer at all.
+ */
 export function forwardingRefusal(error: Error, address: string, port: number, from: string): DeployError {
   const facts = { host: from, tried: `forwarding to ${address}, port ${port}`, answered: error.message, cause: error }
   if ('reason' in error && error.reason === administrativelyProhibited) {

@@ -8,54 +8,62 @@ import { DeployError } from '#base/errors.ts'
 import { closedLogin } from '../auth/closed-login.ts'
 import type { Login } from '../auth/login.ts'
 import type { HostKeyCheck } from '../known-hosts/host-key.ts'
-import { reduceCpuPerPacket, saveRoundTrips } from './internals.ts'
+import { saveRoundTrips, writeWholePackets } from './internals.ts'
 
-/** Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line. */
+/**
+ * Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line.
+ * `authentication` supplies the keys and passwords to try, and must be told with `over` whether the login has
+ * succeeded. `name` (the host's name) and `where` (as in "10.0.0.1, port 22,") are for error messages.
+ */
 export async function handshake(
   socket: Duplex,
   username: string,
   check: HostKeyCheck,
-  ways: Login,
+  authentication: Login,
   name: string,
   where: string,
   signal: AbortSignal,
 ): Promise<SshClient | 'dropped'> {
   const client = new ssh2.Client()
   const { promise, resolve, reject } = Promise.withResolvers<SshClient | 'dropped'>()
-  let greeted = false
+  let hasExchangedKeys = false
   let hungUp = false
   let firstLine = ''
   let banner = ''
   for (const ending of ['end', 'close']) socket.once(ending, () => (hungUp = true))
-  const aborted = (): void => reject(signal.reason)
-  signal.addEventListener('abort', aborted, { once: true })
-  let refused = false
-  const refuse = (reason?: string): void => {
-    refused = true
-    void ways.failure(where, reason).then(reject)
+  const onAbort = (): void => reject(signal.reason)
+  signal.addEventListener('abort', onAbort, { once: true })
+  let isLoginRefused = false
+  const failLogin = (reason?: string): void => {
+    isLoginRefused = true
+    void authentication.failure(where, reason).then(reject)
   }
-  void ways.gaveUp.then(() => refuse())
+  // `gaveUp` resolves if the server asks a question that cannot be answered.
+  void authentication.gaveUp.then(() => failLogin())
   client.on('ready', () => resolve(client))
-  client.on('handshake', () => (greeted = true))
+  client.on('handshake', () => (hasExchangedKeys = true))
   client.on('error', (error: Error & { level?: string; code?: unknown }) => {
-    // ssh2 continues with the next authentication method
+    // A failure of the SSH agent is not final: ssh2 continues with the next authentication method.
     if (error.level === 'agent') return
-    if (error.level === 'client-authentication') refuse()
+    if (error.level === 'client-authentication') failLogin()
     // A numeric code means that sshd sent a reason, for example after too many keys
-    else if (greeted && typeof error.code === 'number') refuse(error.message)
-    else if (!greeted && firstLine.startsWith('Not allowed at this time')) reject(penalised(name, where, firstLine))
-    else if (!greeted && (hungUp || error.code === 'ECONNRESET')) resolve('dropped')
+    else if (hasExchangedKeys && typeof error.code === 'number') failLogin(error.message)
+    else if (!hasExchangedKeys && firstLine.startsWith('Not allowed at this time'))
+      reject(penalised(name, where, firstLine))
+    else if (!hasExchangedKeys && (hungUp || error.code === 'ECONNRESET')) resolve('dropped')
     else reject(brokenHandshake(name, where, error))
   })
-  client.on('change password', () => reject(expired(name, username)))
+  client.on('change password', () => reject(passwordExpired(name, username)))
   client.on('banner', (text: string) => (banner = text.trim()))
   client.on('close', () => {
-    if (refused) return
-    if (greeted) reject(closedLogin(name, where, username, banner))
+    // `failLogin` rejects a moment later, with the better error.
+    if (isLoginRefused) return
+    if (hasExchangedKeys) reject(closedLogin(name, where, username, banner))
     else reject(brokenHandshake(name, where, new Error('the connection was closed')))
   })
   client.connect({
     sock: socket,
+    // Turn off ssh2's time-out. `signal` is the deadline instead, because it pauses while the user answers a question.
     readyTimeout: 0,
     keepaliveInterval: 15_000,
     keepaliveCountMax: 3,
@@ -72,26 +80,27 @@ export async function handshake(
     },
     username,
     authHandler: (accepted, partial, next) => {
-      ways.next(accepted as readonly string[] | null, partial).then(
-        (way) => next(way as Parameters<typeof next>[0]),
+      authentication.next(accepted as readonly string[] | null, partial).then(
+        (method) => next(method as Parameters<typeof next>[0]),
         (error: unknown) => reject(error),
       )
     },
   })
   saveRoundTrips(client)
-  reduceCpuPerPacket(client)
+  writeWholePackets(client)
+  // Instead of its version, sshd may send the reason why it refuses this client.
   socket.once('data', (bytes: Buffer) => (firstLine = bytes.toString('latin1', 0, 100)))
   try {
     const outcome = await promise
-    ways.over(outcome !== 'dropped')
+    authentication.over(outcome !== 'dropped')
     return outcome
   } catch (error) {
-    ways.over(false)
+    authentication.over(false)
     client.on('error', () => {})
     client.destroy()
     throw error
   } finally {
-    signal.removeEventListener('abort', aborted)
+    signal.removeEventListener('abort', onAbort)
   }
 }
 
@@ -101,7 +110,10 @@ const withoutCurve25519: NonNullable<Algorithms['kex']> = {
   remove: ['curve25519-sha256', 'curve25519-sha256@libssh.org'],
 }
 
-/** OpenSSH 9.8 and later does this for 15 s to 10 minutes, unless PerSourcePenalties sets other times. */
+/**
+ * After failed logins, OpenSSH 9.8 and later refuses a client for 15 s to 10 minutes, unless PerSourcePenalties sets
+ * other times.
+ */
 function penalised(name: string, where: string, answered: string): DeployError {
   return new DeployError({
     host: name,
@@ -116,7 +128,7 @@ function penalised(name: string, where: string, answered: string): DeployError {
   })
 }
 
-function expired(name: string, user: string): DeployError {
+function passwordExpired(name: string, user: string): DeployError {
   return new DeployError({
     host: name,
     code: 'ssh-password-expired',

@@ -1,4 +1,3 @@
-import { createSecretKey, type KeyObject } from 'node:crypto'
 import type { Writable } from 'node:stream'
 
 import type { Client, ClientChannel, ParsedKey } from 'ssh2'
@@ -8,7 +7,7 @@ interface ClientInternals {
   _sock: Writable
   _chanMgr: { add(opened: Opened): number }
   _protocol: Protocol
-  /** Wait for the answers to global requests, in their order. */
+  /** The callbacks that wait for the answers to global requests, in the order of the requests. */
   _callbacks: ((failure: boolean | Error) => void)[]
 }
 
@@ -23,9 +22,7 @@ interface Protocol {
     EXT_INFO(protocol: unknown, extensions: unknown): void
     CHANNEL_WINDOW_ADJUST(protocol: unknown, id: number, bytes: number): void
   }
-  /** Only AES-GCM has these keys, and only without the library's compiled parts. */
-  _cipher: { _encKey?: Buffer | KeyObject; encrypt(packet: Buffer): void }
-  _decipher: { _decipherKey?: Buffer | KeyObject }
+  _cipher: { encrypt(packet: Buffer): void }
 }
 
 interface ChannelInternals {
@@ -48,7 +45,10 @@ function ofChannel(session: ClientChannel): ChannelInternals {
   return session as unknown as ChannelInternals
 }
 
-/** The library waits for two answers during a login that SSH does not require. Call this right after `connect`. */
+/**
+ * Speeds up the login, in which the library waits for two answers that SSH does not require. Call it right after
+ * `connect`.
+ */
 export function saveRoundTrips(ssh: Client): void {
   const { _protocol: protocol } = ofClient(ssh)
   signAtOnce(protocol)
@@ -71,43 +71,40 @@ const hashes: Partial<Record<string, string>> = {
 }
 
 /**
- * Sends the first authentication method together with the request for authentication. An RSA key needs the list of
- * algorithms that the server sends after the key exchange. Without such a list, waits for the answer.
+ * Sends the first authentication method without waiting for SERVICE_ACCEPT, by calling the library's handler for it
+ * early. An RSA key needs the server's list of algorithms (EXT_INFO) first. If none comes, the real answer is awaited.
  */
 function beginAtOnce(protocol: Protocol): void {
   const { _handlers: handlers } = protocol
-  const { SERVICE_ACCEPT: accepted, EXT_INFO: extended } = handlers
-  const request = protocol.service.bind(protocol)
+  const { SERVICE_ACCEPT: onServiceAccept, EXT_INFO: onExtInfo } = handlers
+  const requestService = protocol.service.bind(protocol)
   let knowsAlgorithms = false
   let hasRequested = false
   let hasBegun = false
   const begin = (): void => {
-    if (!hasBegun) accepted(protocol, 'ssh-userauth')
+    if (!hasBegun) onServiceAccept(protocol, 'ssh-userauth')
     hasBegun = true
   }
   protocol.service = (name) => {
-    request(name)
+    requestService(name)
     hasRequested = true
     if (knowsAlgorithms) begin()
   }
   handlers.EXT_INFO = (from, extensions) => {
-    extended(from, extensions)
+    onExtInfo(from, extensions)
     knowsAlgorithms = true
     if (hasRequested) begin()
   }
   handlers.SERVICE_ACCEPT = begin
 }
 
-/** The cost of each packet adds up in a transfer. Each exchange of keys creates new ciphers. */
-export function reduceCpuPerPacket(ssh: Client): void {
+/**
+ * Sends each packet in one TCP segment instead of three. Each key exchange creates a new cipher, so patch it each time.
+ */
+export function writeWholePackets(ssh: Client): void {
   ssh.on('handshake', () => {
     const { _protocol: protocol, _sock: socket } = ofClient(ssh)
-    const { _cipher: cipher, _decipher: decipher } = protocol
-    const { _encKey: outbound } = cipher
-    const { _decipherKey: inbound } = decipher
-    // If the key is a Buffer, Node throws and catches two errors for each packet.
-    if (Buffer.isBuffer(outbound)) Object.assign(cipher, { _encKey: createSecretKey(outbound) })
-    if (Buffer.isBuffer(inbound)) Object.assign(decipher, { _decipherKey: createSecretKey(inbound) })
+    const { _cipher: cipher } = protocol
     cipher.encrypt = inOneWrite(socket, cipher.encrypt.bind(cipher))
   })
 }
@@ -132,7 +129,7 @@ const packetBytes = 32 * 1024
  * Opens a session in which no command runs yet. `exec` of the library waits for two answers before a command can read
  * its input. SSH needs only the first one, which confirms the session, and can get it before the command is known.
  */
-export async function openSession(ssh: Client): Promise<ClientChannel> {
+export async function openIdleSession(ssh: Client): Promise<ClientChannel> {
   const { _protocol: protocol, _chanMgr: channels } = ofClient(ssh)
   const { promise, resolve, reject } = Promise.withResolvers<ClientChannel>()
   const opened = (error: Error | undefined, channel: ClientChannel): void =>
@@ -141,7 +138,7 @@ export async function openSession(ssh: Client): Promise<ClientChannel> {
   return promise
 }
 
-export function isOpen(session: ClientChannel): boolean {
+export function isSessionOpen(session: ClientChannel): boolean {
   return ofChannel(session).incoming.state === 'open'
 }
 
@@ -150,7 +147,7 @@ export function startCommand(ssh: Client, session: ClientChannel, command: strin
   const { outgoing, _callbacks: replies, _write: write } = ofChannel(session)
   const { _protocol: protocol, _sock: socket } = ofClient(ssh)
   // After a lost connection, the library reports a failure, too.
-  replies.push((hasFailed) => hasFailed && isOpen(session) && refused())
+  replies.push((hasFailed) => hasFailed && isSessionOpen(session) && refused())
   Object.assign(session, { _write: inOneWrite(socket, write.bind(session)) })
   protocol.exec(outgoing.id, command, true)
 }
@@ -166,12 +163,16 @@ export async function roundTripMs(ssh: Client): Promise<number> {
   return (await promise) instanceof Error ? Infinity : performance.now() - sinceMs
 }
 
-/** OpenSSH confirms data after three packets. Other servers may wait for half of their window. */
+/**
+ * After this time without a confirmation, `limitUnconfirmed` gives up. OpenSSH confirms data after three packets, but
+ * other servers may wait for half of their window, which the limit would never let them receive.
+ */
 const unconfirmedMs = 2000
 
 /**
- * Once `applies` returns true, sends at most `bytes` that the server has not confirmed. The limit ends if the server
- * confirms nothing for some time. Call this before the upload, when the server's whole window is still unused.
+ * Once `applies` returns true, sends at most `bytes` that the server has not confirmed, by hiding the rest of the
+ * channel's window from the library. The limit ends if the server confirms nothing for some time. Call this before the
+ * upload, when the server's whole window is still unused.
  */
 export function limitUnconfirmed(ssh: Client, session: ClientChannel, bytes: number, applies: () => boolean): void {
   const { _protocol: protocol } = ofClient(ssh)
@@ -182,7 +183,8 @@ export function limitUnconfirmed(ssh: Client, session: ClientChannel, bytes: num
   const stalled = setTimeout(() => {
     const { _waitWindow: isWaiting } = channel
     const { _handlers: handlers } = protocol
-    if (!isWaiting || withheld === 0 || !isOpen(session)) return
+    if (!isWaiting || withheld === 0 || !isSessionOpen(session)) return
+    // The upload has stalled: remove the limit, and give the hidden part of the window back.
     Object.assign(session, { _write: write })
     handlers.CHANNEL_WINDOW_ADJUST(protocol, incoming.id, withheld)
   }, unconfirmedMs).unref()

@@ -1,6 +1,6 @@
 import type { Client, ClientChannel } from 'ssh2'
 
-import { isOpen, openSession } from './internals.ts'
+import { isSessionOpen, openIdleSession } from './internals.ts'
 
 /** The session of the next command. It is opened early, because this takes a round trip. No process runs in it. */
 export interface NextSession {
@@ -16,7 +16,7 @@ export function nextSession(ssh: Client): NextSession {
   let tookMs = 0
   const measured = async (): Promise<ClientChannel> => {
     const sinceMs = performance.now()
-    const session = await openSession(ssh)
+    const session = await openIdleSession(ssh)
     tookMs = performance.now() - sinceMs
     return session
   }
@@ -32,7 +32,7 @@ export function nextSession(ssh: Client): NextSession {
       const opening = next
       next = undefined
       const session = await opening
-      return session !== undefined && isOpen(session) ? session : measured()
+      return session !== undefined && isSessionOpen(session) ? session : measured()
     },
   }
 }

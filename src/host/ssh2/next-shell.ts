@@ -8,15 +8,15 @@ export interface NextShell {
   end(): void
 }
 
-/** sshd may end sessions in which nothing happens (ChannelTimeout). */
-const fresh = 20_000
+/** An older shell is not used, because sshd may end idle sessions (ChannelTimeout). */
+const maxIdleMs = 20_000
 
 export function nextShell(launch: () => Promise<Process>): NextShell {
   let waiting: { process: Promise<Process | undefined>; sinceMs: number } | undefined
   return {
     start() {
       // sshd may allow no further session: then the next command starts its own shell.
-      waiting ??= { process: launch().then(whileItRuns, () => undefined), sinceMs: performance.now() }
+      waiting ??= { process: launch().then(trackEnd, () => undefined), sinceMs: performance.now() }
     },
     async take() {
       if (waiting === undefined) return undefined
@@ -24,7 +24,7 @@ export function nextShell(launch: () => Promise<Process>): NextShell {
       waiting = undefined
       const started = await process
       if (started === undefined) return undefined
-      if (!hasEnded.has(started) && performance.now() - sinceMs < fresh) return started
+      if (!hasEnded.has(started) && performance.now() - sinceMs < maxIdleMs) return started
       started.kill()
       return undefined
     },
@@ -37,7 +37,7 @@ export function nextShell(launch: () => Promise<Process>): NextShell {
 
 const hasEnded = new WeakSet<Process>()
 
-function whileItRuns(process: Process): Process {
+function trackEnd(process: Process): Process {
   void process.ended.then(() => hasEnded.add(process))
   return process
 }

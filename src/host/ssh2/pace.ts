@@ -8,13 +8,13 @@ import { limitUnconfirmed, roundTripMs } from './internals.ts'
 const unconfirmedBytes = 256 * 1024
 const nearMs = 2.5
 
-/** A busy controller or host answers late at times. */
+/** Measure the round trip several times, because a busy controller or host sometimes answers late. */
 const maxTries = 10
 const pauseMs = 10
 
 /**
- * sshd buffers 2 MiB for a command that reads slowly, and spends most of its time copying that buffer. Only a far host
- * needs so much data under way.
+ * Limits the unconfirmed data of an upload if the round trip is short. For a command that reads slowly, sshd buffers 2
+ * MiB and spends most of its time copying that buffer. Only a distant host needs so much data in flight.
  */
 export async function paceIfNear(ssh: Client, session: ClientChannel): Promise<void> {
   let isNear = false

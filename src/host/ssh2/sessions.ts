@@ -3,7 +3,7 @@ export interface Sessions {
   begin(): void
   end(): void
   /** Ends a session that nothing uses yet. */
-  spare?: () => void
+  endUnused?: () => void
   /**
    * Waits briefly, then returns whether another attempt may succeed: a command has just ended, or one that does not
    * hold the lock may end.
@@ -25,15 +25,16 @@ export function sessions(): Sessions {
     },
     async maySucceedSoon() {
       // sshd counts a command until its process has ended, a moment after its last output
-      const mayHave = performance.now() - lastEndMs < lingersMs || open > ofLock
-      if (mayHave) await Promise.race([changed.promise, pause()])
-      return mayHave
+      const maySucceed = performance.now() - lastEndMs < lingersMs || open > lockSessions
+      if (maySucceed) await Promise.race([changed.promise, pause()])
+      return maySucceed
     },
   }
 }
 
 const lingersMs = 3000
-const ofLock = 1
+/** The command that holds the host's lock takes one session, and does not end before the run does. */
+const lockSessions = 1
 
 function pause(): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, 100))

@@ -1,112 +1,143 @@
 import { defaultTokenTtl } from '../auth-names.ts'
-import { lookUp } from '../mistakes/describe.ts'
+import { valueAtPath } from '../mistakes/describe.ts'
 import type { BinarySource, Cluster, Paths, Signer } from '../model.ts'
 import type { Path } from '../schema-keys.ts'
-import { explained, plainValues, secretText, values, type Explained } from './entry.ts'
+import { explained, plainValues, secretText, explainValues, type Explained } from './entry.ts'
 import { explainNode } from './node.ts'
 import { originsIn, type FindOrigin } from './origin.ts'
 
-/** Lists every resolved value, defaults included, with its origin. `raw` is the file's export, `source` its text. */
+/**
+ * Lists every value of the cluster, defaults included, with its origin: the key of the inventory that sets it, or a
+ * default. `raw` is the export of the inventory file, and `source` its text.
+ *
+ * Three helpers build the entries:
+ * - `explained`: one value. Its fourth argument lists the keys that supply the value if its own key is missing.
+ * - `explainValues`: several values below one key.
+ * - `plainValues`: those values of a section that `Cluster` has exactly as they are written in the inventory.
+ */
 export function explain(cluster: Cluster, raw: unknown, source: string): Explained[] {
-  const find = originsIn(raw, source)
-  const isPreset = typeof lookUp(['paths'], raw).value === 'string'
+  const findOrigin = originsIn(raw, source)
+  const isPreset = typeof valueAtPath(['paths'], raw).value === 'string'
   return [
-    ...values(find, [], { cluster: cluster.name, version: cluster.version }),
-    ...binariesOf(cluster, find),
-    ...tlsOf(cluster, find),
-    ...pathsOf(cluster, cluster.paths, find, isPreset ? [['paths']] : []),
-    ...plainValues(find, 'service', cluster.service),
-    ...backupOf(cluster, find),
-    ...authOf(cluster, find),
-    ...(cluster.state ? values(find, ['state'], { passphrase: secretText(cluster.state.passphrase) }) : []),
-    ...plainValues(find, 'inventory', cluster, []),
-    ...values(find, ['ssh'], { concurrency: cluster.concurrency }),
-    ...cluster.nodes.flatMap((node) => explainNode(node, cluster.version, find)),
+    ...explainValues(findOrigin, [], { cluster: cluster.name, version: cluster.version }),
+    ...binariesOf(cluster, findOrigin),
+    ...tlsOf(cluster, findOrigin),
+    ...pathsOf(cluster, cluster.paths, findOrigin, isPreset ? [['paths']] : []),
+    ...plainValues(findOrigin, 'service', cluster.service),
+    ...backupOf(cluster, findOrigin),
+    ...authOf(cluster, findOrigin),
+    ...(cluster.state
+      ? explainValues(findOrigin, ['state'], { passphrase: secretText(cluster.state.passphrase) })
+      : []),
+    // The keys at the top level, whose parent path is empty.
+    ...plainValues(findOrigin, 'inventory', cluster, []),
+    ...explainValues(findOrigin, ['ssh'], { concurrency: cluster.concurrency }),
+    ...cluster.nodes.flatMap((node) => explainNode(node, cluster.version, findOrigin)),
   ]
 }
 
-function binariesOf({ binaries }: Cluster, find: FindOrigin): Explained[] {
-  if (isSource(binaries)) return sourceOf(['binaries'], binaries, find)
+function binariesOf({ binaries }: Cluster, findOrigin: FindOrigin): Explained[] {
+  if (isSource(binaries)) return sourceOf(['binaries'], binaries, findOrigin)
   return Object.entries(binaries).flatMap(([architecture, source]) =>
-    sourceOf(['binaries', architecture], source, find),
+    sourceOf(['binaries', architecture], source, findOrigin),
   )
 }
 
-function sourceOf(path: readonly string[], source: BinarySource, find: FindOrigin): Explained[] {
+function sourceOf(path: readonly string[], source: BinarySource, findOrigin: FindOrigin): Explained[] {
   const { kind } = source
   const where =
     kind === 'official' || kind === 'source' ? '' : ` ${kind === 'mirror' ? withoutLogin(source.url) : source.path}`
   const pinned = 'sha256' in source && source.sha256 !== undefined ? { sha256: source.sha256 } : {}
-  return [explained(find, path, `${kind}${where}`), ...values(find, path, pinned)]
+  return [explained(findOrigin, path, `${kind}${where}`), ...explainValues(findOrigin, path, pinned)]
 }
 
-/** Does not use `URL`, which would escape the {version} in it. */
+/** Removes `user:password@` from a mirror's URL. The class `URL` would escape the placeholder {version} in it. */
 function withoutLogin(url: string): string {
   return url.replace(/^(\w+:\/\/)[^/]*@/, '$1')
 }
 
+/** `binaries` is either one source for all hosts, or a record with a source for each architecture. */
 function isSource(binaries: Cluster['binaries']): binaries is BinarySource {
   return 'kind' in binaries
 }
 
-function signerValues({ ca, signWith = [], for: kinds, names, timeoutMs }: Signer, find: FindOrigin): Explained[] {
-  return values(find, ['tls', 'signer'], { ca, signWith, for: kinds, names, timeout: `${timeoutMs / 1000}s` })
+function signerValues(
+  { ca, signWith = [], for: kinds, names, timeoutMs }: Signer,
+  findOrigin: FindOrigin,
+): Explained[] {
+  return explainValues(findOrigin, ['tls', 'signer'], {
+    ca,
+    signWith,
+    for: kinds,
+    names,
+    timeout: `${timeoutMs / 1000}s`,
+  })
 }
 
-function tlsOf({ tls, pki, deliveries = [] }: Cluster, find: FindOrigin): Explained[] {
+function tlsOf({ tls, pki, deliveries = [] }: Cluster, findOrigin: FindOrigin): Explained[] {
   const { clientCertAuth = true, ipAddresses = true, revoked = [] } = tls
   const { mode, subject, sans, leafDays, clients } = tls
   // Without certificates, the other keys have no effect.
-  if (mode === 'off') return values(find, ['tls'], { mode })
+  if (mode === 'off') return explainValues(findOrigin, ['tls'], { mode })
   const passphrase = pki.passphrase === undefined ? {} : { passphrase: secretText(pki.passphrase) }
   return [
-    // `clientCertAuth` follows `mode`, which it refines.
-    ...plainValues(find, 'tls', tls).toSpliced(1, 0, explained(find, ['tls', 'clientCertAuth'], clientCertAuth)),
-    ...values(find, ['tls'], { sans, ipAddresses, revoked }),
-    ...values(find, ['tls', 'subject'], { ...subject }),
+    // List `clientCertAuth` second, directly after `mode`, which it refines.
+    ...plainValues(findOrigin, 'tls', tls).toSpliced(
+      1,
+      0,
+      explained(findOrigin, ['tls', 'clientCertAuth'], clientCertAuth),
+    ),
+    ...explainValues(findOrigin, ['tls'], { sans, ipAddresses, revoked }),
+    ...explainValues(findOrigin, ['tls', 'subject'], { ...subject }),
     ...Object.entries(clients).flatMap(([name, client]) =>
-      Object.entries({ ...subject, days: leafDays, ...client }).map(([word, value]) =>
-        explained(find, ['tls', 'clients', name, word], value, [
-          word === 'days' ? ['tls', 'leafDays'] : ['tls', 'subject', word],
+      Object.entries({ ...subject, days: leafDays, ...client }).map(([key, value]) =>
+        explained(findOrigin, ['tls', 'clients', name, key], value, [
+          key === 'days' ? ['tls', 'leafDays'] : ['tls', 'subject', key],
         ]),
       ),
     ),
-    ...[...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([name, all]) =>
-      all.slice(0, 1).flatMap(({ directory, owner, reloadWith = [] }) =>
-        values(find, ['tls', 'clients', name, 'deliver'], {
-          to: all.map(({ machine }) => machine.name),
+    // A client has one delivery for each machine that gets its certificate. They differ only in the machine, so the
+    // first supplies the other values.
+    ...[...Map.groupBy(deliveries, ({ client }) => client)].flatMap(([name, ofClient]) =>
+      ofClient.slice(0, 1).flatMap(({ directory, owner, reloadWith = [] }) =>
+        explainValues(findOrigin, ['tls', 'clients', name, 'deliver'], {
+          to: ofClient.map(({ machine }) => machine.name),
           directory,
           owner,
           reloadWith,
         }),
       ),
     ),
-    ...values(find, ['tls', 'pki'], { dir: pki.dir, ...passphrase }),
-    ...(pki.signer === undefined ? [] : signerValues(pki.signer, find)),
+    ...explainValues(findOrigin, ['tls', 'pki'], { dir: pki.dir, ...passphrase }),
+    ...(pki.signer === undefined ? [] : signerValues(pki.signer, findOrigin)),
   ]
 }
 
-function pathsOf({ binaries }: Cluster, paths: Paths, find: FindOrigin, preset: Path[]): Explained[] {
+/**
+ * Instead of a record, `paths` may be a preset: one directory for everything. `preset` is then `[['paths']]`, so that
+ * this key counts as the origin of the single paths. Otherwise it is empty.
+ */
+function pathsOf({ binaries }: Cluster, paths: Paths, findOrigin: FindOrigin, preset: Path[]): Explained[] {
   const { bin, config, data, wal = `${data}/member/wal` } = paths
   const installed: Path[] = isSource(binaries)
     ? [['binaries', 'installed']]
     : Object.keys(binaries).map((architecture) => ['binaries', architecture, 'installed'])
   return [
-    explained(find, ['paths', 'bin'], bin, [...installed, ...preset]),
-    explained(find, ['paths', 'config'], config, preset),
-    explained(find, ['paths', 'data'], data, preset),
-    explained(find, ['paths', 'wal'], wal),
-    ...(paths.wrapper === undefined ? [] : [explained(find, ['paths', 'wrapper'], paths.wrapper)]),
+    explained(findOrigin, ['paths', 'bin'], bin, [...installed, ...preset]),
+    explained(findOrigin, ['paths', 'config'], config, preset),
+    explained(findOrigin, ['paths', 'data'], data, preset),
+    explained(findOrigin, ['paths', 'wal'], wal),
+    ...(paths.wrapper === undefined ? [] : [explained(findOrigin, ['paths', 'wrapper'], paths.wrapper)]),
   ]
 }
 
-function backupOf({ backup, noBackup }: Cluster, find: FindOrigin): Explained[] {
-  if (noBackup === 'off') return [explained(find, ['backup'], false)]
+function backupOf({ backup, noBackup }: Cluster, findOrigin: FindOrigin): Explained[] {
+  if (noBackup === 'off') return [explained(findOrigin, ['backup'], false)]
   if (backup === undefined) return []
   const { everyS, testS = null, journalS, directory, metricsDirectory, copyWith = null, secrets } = backup
-  const named = Object.entries(secrets).map(([name, source]) => [name, secretText(source)])
+  const secretSources = Object.entries(secrets).map(([name, source]) => [name, secretText(source)])
   return [
-    ...values(find, ['backup'], {
+    ...explainValues(findOrigin, ['backup'], {
       every: `${everyS}s`,
       test: testS === null ? false : `${testS}s`,
       journal: journalS === undefined ? null : `${journalS}s`,
@@ -114,28 +145,30 @@ function backupOf({ backup, noBackup }: Cluster, find: FindOrigin): Explained[] 
       metricsDirectory,
       copyWith,
     }),
-    ...plainValues(find, 'backup', backup),
-    ...values(find, ['backup', 'secrets'], Object.fromEntries(named) as Record<string, string>),
+    ...plainValues(findOrigin, 'backup', backup),
+    ...explainValues(findOrigin, ['backup', 'secrets'], Object.fromEntries(secretSources) as Record<string, string>),
   ]
 }
 
-function authOf({ auth }: Cluster, find: FindOrigin): Explained[] {
+function authOf({ auth }: Cluster, findOrigin: FindOrigin): Explained[] {
   if (auth === undefined) return []
   return [
-    ...values(find, ['auth', 'root'], { password: auth.root === undefined ? 'none' : secretText(auth.root.password) }),
-    ...values(find, ['auth'], { tokenTtl: auth.tokenTtl ?? defaultTokenTtl }),
-    ...plainValues(find, 'auth', auth),
+    ...explainValues(findOrigin, ['auth', 'root'], {
+      password: auth.root === undefined ? 'none' : secretText(auth.root.password),
+    }),
+    ...explainValues(findOrigin, ['auth'], { tokenTtl: auth.tokenTtl ?? defaultTokenTtl }),
+    ...plainValues(findOrigin, 'auth', auth),
     ...Object.entries(auth.roles).flatMap(([name, role]) =>
-      Object.entries(role).map(([access, all]) =>
+      Object.entries(role).map(([access, keyRanges]) =>
         explained(
-          find,
+          findOrigin,
           ['auth', 'roles', name, access],
-          all.map((keys) => (typeof keys === 'string' && keys !== '' ? keys : JSON.stringify(keys))),
+          keyRanges.map((range) => (typeof range === 'string' && range !== '' ? range : JSON.stringify(range))),
         ),
       ),
     ),
     ...Object.entries(auth.users).flatMap(([name, { roles, password = 'none' }]) =>
-      values(find, ['auth', 'users', name], {
+      explainValues(findOrigin, ['auth', 'users', name], {
         roles,
         password: typeof password === 'string' ? password : secretText(password),
       }),

@@ -1,4 +1,4 @@
-import { lookUp, pathText } from '../mistakes/describe.ts'
+import { valueAtPath, pathText } from '../mistakes/describe.ts'
 import type { Path } from '../schema-keys.ts'
 import { spotsOf } from '../source/line-of.ts'
 
@@ -12,18 +12,18 @@ export type Origin =
   | { kind: 'environment'; of: string; unless?: string }
   | { kind: 'default'; unless?: string }
 
-/** Returns the first of these places that exists in the inventory, else `otherwise`. */
-export type FindOrigin = (places: readonly Path[], otherwise?: Origin) => Origin
+/** Returns the origin of the first of these paths that exists in the inventory, else `otherwise`. */
+export type FindOrigin = (paths: readonly Path[], otherwise?: Origin) => Origin
 
 export function originsIn(raw: unknown, source: string): FindOrigin {
   const spotOf = spotsOf(source)
-  return (places, otherwise = { kind: 'default' }) => {
-    const place = places.find((each) => lookUp(each, raw).present)
-    if (place === undefined) return otherwise
-    const spot = spotOf(place)
+  return (paths, otherwise = { kind: 'default' }) => {
+    const presentPath = paths.find((each) => valueAtPath(each, raw).present)
+    if (presentPath === undefined) return otherwise
+    const spot = spotOf(presentPath)
     return {
-      kind: overridesCommon(place) ? 'node' : 'inventory',
-      at: pathText(place),
+      kind: overridesCommon(presentPath) ? 'node' : 'inventory',
+      at: pathText(presentPath),
       ...(spot === undefined ? {} : { line: spot.line }),
       ...(spot === undefined || spot.variables.length === 0 ? {} : { variables: spot.variables }),
     }

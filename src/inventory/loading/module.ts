@@ -55,16 +55,20 @@ async function stripTypesForNode(): Promise<void> {
  */
 function resolveOwnPackage(): void {
   // The path is the same in the bundle: its chunks are one directory below index.js.
-  const own = new URL(import.meta.url.endsWith('.ts') ? '../../index.ts' : '../index.js', import.meta.url).href
+  const packageUrl = new URL(import.meta.url.endsWith('.ts') ? '../../index.ts' : '../index.js', import.meta.url).href
   registerHooks({
     resolve(specifier, context, nextResolve) {
       if (specifier === 'etcd-deploy')
-        return { url: own, format: own.endsWith('.ts') ? 'module-typescript' : 'module', shortCircuit: true }
-      const found = nextResolve(specifier, context)
-      if (/^file:(?!.*\/node_modules\/)/.test(found.url) && /^[./#]|^file:/.test(specifier))
-        imports.set(context.parentURL, [...(imports.get(context.parentURL) ?? []), found.url])
-      const isUserFile = /^file:.*\.ts(\?|$)/.test(found.url) && !found.url.includes('/node_modules/')
-      return isUserFile ? { ...found, format: 'module-typescript' } : found
+        return {
+          url: packageUrl,
+          format: packageUrl.endsWith('.ts') ? 'module-typescript' : 'module',
+          shortCircuit: true,
+        }
+      const resolved = nextResolve(specifier, context)
+      if (/^file:(?!.*\/node_modules\/)/.test(resolved.url) && /^[./#]|^file:/.test(specifier))
+        imports.set(context.parentURL, [...(imports.get(context.parentURL) ?? []), resolved.url])
+      const isUserFile = /^file:.*\.ts(\?|$)/.test(resolved.url) && !resolved.url.includes('/node_modules/')
+      return isUserFile ? { ...resolved, format: 'module-typescript' } : resolved
     },
     load(url, context, nextLoad) {
       const loaded = nextLoad(url, context)

@@ -2,9 +2,10 @@ import type { z } from 'zod'
 
 import { nearest } from '#base/nearest.ts'
 import { quoted } from '../network/address.ts'
-import { keysAt, placesOf, type Path } from '../schema-keys.ts'
+import { keysAt, validPathsOf, type Path } from '../schema-keys.ts'
 import { kindName, wrongKind } from './wrong-kind.ts'
 
+/** A mistake in the inventory: the key at which it is, what is wrong, and what to do about it (`next`). */
 export interface InventoryProblem {
   path: Path
   reason: string
@@ -13,7 +14,9 @@ export interface InventoryProblem {
 
 type Issue = z.core.$ZodIssue
 
-/** Translates zod's issues into messages for the user, with the nearest valid word. */
+/**
+ * Translates zod's issues into messages for the user, with the nearest valid word. `raw` is the unchecked inventory.
+ */
 export function describe(issues: readonly Issue[], raw: unknown): InventoryProblem[] {
   return issues.flatMap((issue) => problemsOf(issue, raw))
 }
@@ -36,15 +39,15 @@ function problemsOf(issue: Issue, raw: unknown): InventoryProblem[] {
   const { path } = issue
   switch (issue.code) {
     case 'unrecognized_keys':
-      return issue.keys.map((key) => ({ path: [...path, key], reason: unknownKey(key, path) }))
+      return issue.keys.map((key) => ({ path: [...path, key], reason: unknownKeyReason(key, path) }))
     case 'invalid_key':
       return issue.issues.map(({ message }) => ({ path, reason: message }))
     case 'invalid_union':
       return unionProblems(issue, raw)
     case 'invalid_type':
-      return [{ path, reason: wrongKind([kindName(issue.expected)], path, lookUp(path, raw)) }]
+      return [{ path, reason: wrongKind([kindName(issue.expected)], path, valueAtPath(path, raw)) }]
     case 'invalid_value':
-      return [{ path, reason: wrongWord(issue.values.map(String), path, raw) }]
+      return [{ path, reason: wrongWordReason(issue.values.map(String), path, raw) }]
     default:
       return [{ path, reason: issue.message }]
   }
@@ -61,48 +64,53 @@ const misplaced: [RegExp, string][] = [
   [/^binaries(\.\w+)?\.sha256$/, 'only binaries from a mirror or a file are checked against a checksum'],
 ]
 
-function unknownKey(key: string, above: Path): string {
-  const reason = misplaced.find(([pattern]) => pattern.test(pathText([...above, key])))?.[1]
+function unknownKeyReason(key: string, parentPath: Path): string {
+  const reason = misplaced.find(([pattern]) => pattern.test(pathText([...parentPath, key])))?.[1]
   if (reason !== undefined) return reason
-  const near = nearest(key, keysAt(above))
+  const near = nearest(key, keysAt(parentPath))
   if (near !== undefined) return `unknown key; did you mean ${near}?`
-  const places = placesOf(key)
-  if (places.length > 0) return `unknown key here; it is valid as ${places.slice(0, 4).join(', ')}`
-  return `unknown key; valid keys are ${keysAt(above).join(', ')}`
+  const validPaths = validPathsOf(key)
+  if (validPaths.length > 0) return `unknown key here; it is valid as ${validPaths.slice(0, 4).join(', ')}`
+  return `unknown key; valid keys are ${keysAt(parentPath).join(', ')}`
 }
 
-function wrongWord(words: string[], path: Path, raw: unknown): string {
-  const found = lookUp(path, raw)
-  const { value } = found
+function wrongWordReason(words: string[], path: Path, raw: unknown): string {
+  const actual = valueAtPath(path, raw)
+  const { value } = actual
   if (typeof value !== 'string')
-    return wrongKind([`one of ${words.map((word) => `'${word}'`).join(', ')}`], path, found)
+    return wrongKind([`one of ${words.map((word) => `'${word}'`).join(', ')}`], path, actual)
   return `${quoted(value)} is not one of ${words.join(', ')}${didYouMean(value, words)}`
 }
 
 /** Reports the problems of the branch that the user probably meant or, if that is unclear, the union's message. */
 function unionProblems(issue: Extract<Issue, { code: 'invalid_union' }>, raw: unknown): InventoryProblem[] {
   const { path } = issue
-  const found = lookUp(path, raw)
-  const branches = issue.errors.filter((errors) => !errors.some(isWrongKind))
-  const general = issue.message === 'Invalid input' ? wrongKind(kindsOf(issue), path, found) : issue.message
-  const under = (errors: readonly Issue[]) =>
+  const actual = valueAtPath(path, raw)
+  const branchesOfRightType = issue.errors.filter((errors) => !errors.some(isWrongKind))
+  // 'Invalid input' is zod's default, which means that the schema has no message of its own.
+  const generalReason =
+    issue.message === 'Invalid input' ? wrongKind(expectedKinds(issue), path, actual) : issue.message
+  const describeBranch = (errors: readonly Issue[]) =>
     describe(
       errors.map((error) => ({ ...error, path: [...path, ...error.path] })),
       raw,
     )
 
-  if (branches.length === 0) {
-    const { value } = found
-    if (value === undefined) return [{ path, reason: wrongKind(kindsOf(issue), path, found) }]
-    return [{ path, reason: general + (typeof value === 'string' ? didYouMean(value, literals(issue)) : '') }]
+  if (branchesOfRightType.length === 0) {
+    const { value } = actual
+    if (value === undefined) return [{ path, reason: wrongKind(expectedKinds(issue), path, actual) }]
+    return [{ path, reason: generalReason + (typeof value === 'string' ? didYouMean(value, literals(issue)) : '') }]
   }
-  const unknownInEach = branches.map(unknownKeys)
-  const everywhere = (unknownInEach[0] ?? []).filter((key) => unknownInEach.every((keys) => keys.includes(key)))
-  const unknown = everywhere.map((key) => ({ path: [...path, key], reason: unknownKey(key, path) }))
-  const fitting = branches.filter((errors) => unknownKeys(errors).length === everywhere.length)
-  const [only] = fitting
-  if (only !== undefined && fitting.length === 1) return under(only)
-  return unknown.length > 0 ? unknown : [{ path, reason: general }]
+  // The user probably meant the branch that accepts all keys, except for those that no branch knows.
+  const unknownInEach = branchesOfRightType.map(unknownKeys)
+  const unknownInAll = (unknownInEach[0] ?? []).filter((key) => unknownInEach.every((keys) => keys.includes(key)))
+  const unknownKeyProblems = unknownInAll.map((key) => ({ path: [...path, key], reason: unknownKeyReason(key, path) }))
+  const branchesWithRightKeys = branchesOfRightType.filter(
+    (errors) => unknownKeys(errors).length === unknownInAll.length,
+  )
+  const [only] = branchesWithRightKeys
+  if (only !== undefined && branchesWithRightKeys.length === 1) return describeBranch(only)
+  return unknownKeyProblems.length > 0 ? unknownKeyProblems : [{ path, reason: generalReason }]
 }
 
 /** Whether the value has another type than this branch of the union. */
@@ -114,7 +122,7 @@ function unknownKeys(errors: readonly Issue[]): string[] {
   return errors.flatMap((error) => (error.code === 'unrecognized_keys' && error.path.length === 0 ? error.keys : []))
 }
 
-function kindsOf(issue: Extract<Issue, { code: 'invalid_union' }>): string[] {
+function expectedKinds(issue: Extract<Issue, { code: 'invalid_union' }>): string[] {
   return issue.errors.flatMap((errors) =>
     errors.flatMap((error) => {
       if (error.path.length > 0) return []
@@ -128,7 +136,8 @@ function literals(issue: Extract<Issue, { code: 'invalid_union' }>): string[] {
   return issue.errors.flat().flatMap((error) => (error.code === 'invalid_value' ? error.values.map(String) : []))
 }
 
-export function lookUp(path: Path, raw: unknown): { value: unknown; present: boolean } {
+/** Looks up a path in the unchecked inventory. `present` distinguishes a missing key from one that is `undefined`. */
+export function valueAtPath(path: Path, raw: unknown): { value: unknown; present: boolean } {
   let value: unknown = raw
   for (const key of path) {
     if (typeof value !== 'object' || value === null || !Object.hasOwn(value, key))

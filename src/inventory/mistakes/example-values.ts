@@ -1,16 +1,23 @@
+import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import type { Path } from '../schema-keys.ts'
 
-/** Returns an example for the value at a path, or undefined if the message for this key shows one already. */
+/**
+ * Returns a valid value for a path in the inventory, as source text, for the message about a wrong one. Undefined if
+ * the message for this key shows an example already.
+ */
 export function exampleAt(path: Path): string | undefined {
-  const [last, above] = [path.at(-1), path.at(-2)].map((key) => (key === undefined ? '' : String(key)))
-  return examples[`${above}.${last}`] ?? examples[`${above}.*`] ?? examples[last ?? '']
+  const [last, parent] = [path.at(-1), path.at(-2)].map((key) => (key === undefined ? '' : String(key)))
+  return examples[`${parent}.${last}`] ?? examples[`${parent}.*`] ?? examples[last ?? '']
 }
 
-/** Examples by the last key of the path, with its parent if the key alone is ambiguous. */
+/**
+ * Examples by the last key of the path, with its parent if the key alone is ambiguous. `*` stands for any key or index,
+ * and `.` for the whole inventory.
+ */
 const examples: Partial<Record<string, string>> = {
-  '.': "{ cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } }",
+  '.': `{ cluster: 'prod', version: '${recommendedRelease}', nodes: { node1: { address: '10.0.0.1' } } }`,
   cluster: "'prod'",
-  version: "'3.6.18'",
+  version: `'${recommendedRelease}'`,
   nodes: "{ node1: { address: '10.0.0.1' } }",
   'nodes.*': "{ address: '10.0.0.1' }",
   address: "'10.0.0.1'",

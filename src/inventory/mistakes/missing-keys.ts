@@ -7,39 +7,47 @@ import type { InventoryProblem } from './describe.ts'
 type Login = Partly<Pick<JumpOptions, 'key' | 'agent' | 'password'>>
 type Controller = Pick<Surroundings, 'home' | 'folder' | 'exists'>
 
-/** Reports missing SSH keys, unless the inventory sets an agent or a password. One existing key per list is enough. */
-export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, at: Controller): InventoryProblem[] {
+/**
+ * Reports private SSH keys that the inventory names, but whose files do not exist. Of a list, one existing file is
+ * enough. A login that also has an agent or a password needs none.
+ */
+export function missingKeys({ ssh, nodes = {} }: Partly<Inventory>, controller: Controller): InventoryProblem[] {
   const all = Object.entries(nodes)
+  // The common `ssh.key` matters only if some node has no key of its own.
   const isUsed = all.some(([, node]) => node?.ssh?.key === undefined)
   return [
-    ...(isUsed ? missingAt(['ssh'], ssh ?? {}, at) : []),
-    ...jumpsAt(['ssh'], ssh?.jump, at),
+    ...(isUsed ? missingAt(['ssh'], ssh ?? {}, controller) : []),
+    ...jumpsAt(['ssh'], ssh?.jump, controller),
     ...all.flatMap(([name, node]) => {
       const { agent, password } = ssh ?? {}
       const path = ['nodes', name, 'ssh']
-      const own: Login = { ...(agent === undefined ? {} : { agent }), ...(password && { password }), ...node?.ssh }
-      return [...missingAt(path, own, at), ...jumpsAt(path, node?.ssh?.jump, at)]
+      const nodeLogin: Login = {
+        ...(agent === undefined ? {} : { agent }),
+        ...(password && { password }),
+        ...node?.ssh,
+      }
+      return [...missingAt(path, nodeLogin, controller), ...jumpsAt(path, node?.ssh?.jump, controller)]
     }),
   ]
 }
 
-function jumpsAt(path: string[], jumps: unknown, at: Controller): InventoryProblem[] {
+function jumpsAt(path: string[], jumps: unknown, controller: Controller): InventoryProblem[] {
   const several = Array.isArray(jumps)
   return [jumps].flat().flatMap((jump: unknown, index) => {
-    const place = [...path, 'jump', ...(several ? [index] : [])]
-    return typeof jump === 'object' && jump !== null ? missingAt(place, jump, at) : []
+    const jumpPath = [...path, 'jump', ...(several ? [index] : [])]
+    return typeof jump === 'object' && jump !== null ? missingAt(jumpPath, jump, controller) : []
   })
 }
 
 function missingAt(
   path: InventoryProblem['path'],
   { key, agent, password }: Login,
-  at: Controller,
+  controller: Controller,
 ): InventoryProblem[] {
-  const hasAnotherWay = password !== undefined || (agent !== undefined && agent !== false)
-  if (key === undefined || hasAnotherWay) return []
-  const files = [key].flat().map((file) => localPath(file, at.home, at.folder))
-  if (files.length === 0 || files.some((file) => at.exists(file))) return []
+  const hasOtherMethod = password !== undefined || (agent !== undefined && agent !== false)
+  if (key === undefined || hasOtherMethod) return []
+  const files = [key].flat().map((file) => localPath(file, controller.home, controller.folder))
+  if (files.length === 0 || files.some((file) => controller.exists(file))) return []
   return [
     {
       path: [...path, 'key'],

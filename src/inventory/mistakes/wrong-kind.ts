@@ -3,20 +3,20 @@ import type { Path } from '../schema-keys.ts'
 import { exampleAt } from './example-values.ts'
 
 /** Describes a missing value, or one of the wrong type, with the expected type and an example. */
-export function wrongKind(kinds: readonly string[], path: Path, found: { value: unknown; present: boolean }): string {
-  const { value, present } = found
+export function wrongKind(kinds: readonly string[], path: Path, actual: { value: unknown; present: boolean }): string {
+  const { value, present } = actual
   const example = asNumber(kinds, value) ?? exampleAt(path)
   const expected = `${[...new Set(kinds)].join(' or ')}${example === undefined ? '' : `, for example ${example}`}`
   if (!present) return `is missing: ${expected}`
   if (value === undefined) return 'is undefined: is an environment variable not set? To use the default, remove the key'
-  // Quotes around the number would not be enough.
+  // A duration was given as a number. Advising only quotes would not help, because the unit is missing too.
   if (typeof value === 'number' && /^'(\d+[smhd])+'$/.test(example ?? ''))
     return `is ${kindOf(value)}; write a duration with its unit, for example ${example}`
-  return `is ${kindOf(value)}; ${onlyOne(path, value) ?? `write ${expected}`}`
+  return `is ${kindOf(value)}; ${severalPortsAdvice(path, value) ?? `write ${expected}`}`
 }
 
 /** etcd accepts several URLs, but the inventory has one port. */
-function onlyOne([top, , kind, key]: Path, value: unknown): string | undefined {
+function severalPortsAdvice([top, , kind, key]: Path, value: unknown): string | undefined {
   if (top !== 'nodes' || (kind !== 'client' && kind !== 'peer') || !Array.isArray(value)) return undefined
   const ports = value.filter((each) => typeof each === 'number')
   return key === 'port' && ports.length > 1 ? insteadOfPorts(kind, ports) : undefined

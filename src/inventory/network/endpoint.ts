@@ -7,11 +7,11 @@ import { listening } from './listening.ts'
 
 /** Where etcd listens for peers or clients, and where they reach it. */
 export function endpoint(node: Partly<NodeOptions>, kind: 'peer' | 'client'): Omit<ClientEndpoint, 'advertise'> {
-  const own = node[kind] ?? {}
-  const address = canonicalAddress(own.address ?? node.address ?? '')
-  const listens = [own.listen ?? defaultListen(address)].flat().flatMap((each) => each ?? [])
+  const options = node[kind] ?? {}
+  const address = canonicalAddress(options.address ?? node.address ?? '')
+  const listens = [options.listen ?? defaultListen(address)].flat().flatMap((each) => each ?? [])
   const loopback = kind === 'client' ? (node.client?.loopback ?? true) : undefined
-  return { address, port: own.port ?? defaultPorts[kind], ...listening(listens.map(canonicalAddress), loopback) }
+  return { address, port: options.port ?? defaultPorts[kind], ...listening(listens.map(canonicalAddress), loopback) }
 }
 
 /**

@@ -1,15 +1,17 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import type { ClientEndpoint, Cluster, Endpoints, Node } from '../model.ts'
 
 /** URLs need brackets around IPv6 addresses: `https://[fd00::1]:2379`. */
 function url(scheme: 'http' | 'https', address: string, port: number): string {
-  return `${scheme}://${placeText({ address, port })}`
+  return `${scheme}://${socketAddressText({ address, port })}`
 }
 
+/** The URL at which the other members reach this one. */
 export function peerUrl(cluster: Cluster, node: Node): string {
   return url(peerScheme(cluster), node.peer.address, node.peer.port)
 }
 
+/** The peer URL for the endpoints that a member had before its address changed. */
 export function formerPeerUrl(cluster: Cluster, { peer }: Endpoints): string {
   return url(peerScheme(cluster), peer.address, peer.port)
 }
@@ -19,13 +21,17 @@ export function clientUrls(cluster: Cluster, node: Node): string[] {
 }
 
 /**
- * In the pause of `tls enable`, members advertise both schemes. Patroni replaces its endpoints by this list: with https
- * alone it would fail before it has its certificate, and with http alone it could not try https.
+ * The value of advertise-client-urls, normally just `clientUrls`. `tls enable` moves a running cluster to TLS: first
+ * the peers, then, after a pause in which the user reconfigures them, the clients. In that pause, members advertise
+ * both http and https, because clients such as Patroni replace their endpoints with this list: with only https they
+ * would fail before they have their certificate, and with only http they could not try https.
  */
 export function advertisedUrls(cluster: Cluster, node: Node): string[] {
   const { plain, ...tls } = cluster.tls
-  const later = plain?.peers === false ? clientUrls({ ...cluster, tls }, node) : []
-  return [...new Set([...clientUrls(cluster, node), ...later])]
+  // `tls.plain` is set only during `tls enable`, and says which connections still work without TLS. If those of the
+  // peers no longer do, add the URLs that the member will have without `plain`.
+  const httpsUrls = plain?.peers === false ? clientUrls({ ...cluster, tls }, node) : []
+  return [...new Set([...clientUrls(cluster, node), ...httpsUrls])]
 }
 
 /** The advertised URLs at which other hosts reach the member. Those on loopback count only if it has no others. */
@@ -34,12 +40,18 @@ export function outsideClientUrls(cluster: Cluster, node: Node): string[] {
   return clientUrls(cluster, advertise.length === 0 ? node : { ...node, client: { ...node.client, advertise } })
 }
 
-/** Returns the URL for programs on the member's own host. */
+/**
+ * Returns the URL for programs on the member's own host. If the certificate lacks the local address, `node.dialed` has
+ * a name to use instead.
+ */
 export function localClientUrl(cluster: Cluster, node: Node): string {
   return url(clientScheme(cluster), node.dialed ?? localClientAddress(node), node.client.port)
 }
 
-/** Prefers loopback, unless the member has no TLS there: a client without a certificate is not etcd's user root. */
+/**
+ * The address at which programs on the member's own host reach it. Prefers loopback, unless the member serves plain
+ * http there: these programs need TLS, as their certificate is what makes them etcd's user root.
+ */
 export function localClientAddress({ client }: Node): string {
   const local = clientAddresses(client).find((address) => isLoopback(address) || isWildcard(address))
   if (local === undefined || client.loopback === 'http') return client.listen
@@ -58,14 +70,15 @@ export function listenClientUrls(cluster: Cluster, node: Node): string[] {
   // A client port can serve http and https at the same time, a peer port cannot.
   if (cluster.tls.plain?.clients === true)
     return (['http', 'https'] as const).flatMap((scheme) => addresses.map((each) => url(scheme, each, client.port)))
+  // During an address change, the member may listen at its previous endpoint (`formerly`) too.
   if (node.formerly?.served !== true)
     return addresses.map((address) => url(schemeAt(cluster, node, address), address, client.port))
-  const places = [client, node.formerly.client].flatMap((each) =>
+  const sockets = [client, node.formerly.client].flatMap((each) =>
     clientAddresses(each).map((address) => ({ address, port: each.port })),
   )
-  // etcd cannot bind a port for one address beside a wildcard.
-  const wildcardAt = (port: number) => places.find((each) => each.port === port && isWildcard(each.address))
-  const bound = places.map((place) => wildcardAt(place.port) ?? place)
+  // etcd cannot bind a port for both a wildcard and a single address, so the wildcard replaces the address.
+  const wildcardAt = (port: number) => sockets.find((each) => each.port === port && isWildcard(each.address))
+  const bound = sockets.map((socket) => wildcardAt(socket.port) ?? socket)
   return [...new Set(bound.map(({ address, port }) => url(schemeAt(cluster, node, address), address, port)))]
 }
 
@@ -74,11 +87,12 @@ export function listensOf({ listen, alsoListen = [] }: Pick<ClientEndpoint, 'lis
   return [listen, ...alsoListen]
 }
 
-/** All addresses on which the member listens for clients. */
+/** All addresses on which the member listens for clients: those of the inventory, and by default 127.0.0.1. */
 function clientAddresses(client: Pick<ClientEndpoint, 'listen' | 'alsoListen' | 'loopback'>): string[] {
   const named = listensOf(client)
-  const addsNone = client.loopback === false || named.some((address) => isWildcard(address) || isLoopback(address))
-  return addsNone ? named : [...named, '127.0.0.1']
+  const needsNoLoopback =
+    client.loopback === false || named.some((address) => isWildcard(address) || isLoopback(address))
+  return needsNoLoopback ? named : [...named, '127.0.0.1']
 }
 
 /** Returns the value of initial-cluster: `node1=https://10.0.0.1:2380,…`. */
@@ -94,6 +108,7 @@ function clientScheme({ tls }: Cluster): 'http' | 'https' {
   return tls.mode === 'off' || tls.plain?.clients === true ? 'http' : 'https'
 }
 
+/** The scheme of the client port at one address. `client.loopback: 'http'` turns TLS off on loopback addresses. */
 function schemeAt(cluster: Cluster, { client }: Node, address: string): 'http' | 'https' {
   const isPlain = client.loopback === 'http' && isLoopbackHost(address)
   return isPlain ? 'http' : clientScheme(cluster)
@@ -107,7 +122,7 @@ export function isLoopback(address: string): boolean {
   return address === '::1' || address.startsWith('127.')
 }
 
-/** Also for the name that leads to a loopback address on every host. */
+/** Like `isLoopback`, but also true for `localhost`. */
 export function isLoopbackHost(address: string): boolean {
   return address === 'localhost' || isLoopback(address)
 }

@@ -5,10 +5,15 @@ export function clusterOn(
   cluster: Cluster | HostCluster,
   node: NodeName | Pick<Node, 'paths' | 'foundData'>,
 ): HostCluster {
-  const own = typeof node === 'string' ? cluster.nodes.find(({ name }) => name === node) : node
+  const resolvedNode = typeof node === 'string' ? cluster.nodes.find(({ name }) => name === node) : node
   // An earlier call may have set the paths of another node.
-  const isOfNode = 'commonPaths' in cluster
-  if (own === undefined && isOfNode) return cluster
-  const commonPaths = isOfNode ? cluster.commonPaths : cluster.paths
-  return { ...cluster, paths: { ...commonPaths, ...own?.paths }, commonPaths, foundData: own?.foundData }
+  const hasNodePaths = 'commonPaths' in cluster
+  if (resolvedNode === undefined && hasNodePaths) return cluster
+  const commonPaths = hasNodePaths ? cluster.commonPaths : cluster.paths
+  return {
+    ...cluster,
+    paths: { ...commonPaths, ...resolvedNode?.paths },
+    commonPaths,
+    foundData: resolvedNode?.foundData,
+  }
 }

@@ -62,13 +62,13 @@ const sharedFolders = new Set([...system, ...belowSystem].map((path) => `/${path
 const volatileFolders = ['/dev', '/proc', '/run', '/sys', '/tmp', '/var/run', '/var/tmp']
 
 /** Returns why etcd cannot use a directory. etcd-deploy sets its mode and owner, and it must survive a reboot. */
-export function ownFolderProblem(path: string, kind: 'config' | 'data'): string | undefined {
+export function managedFolderProblem(path: string, kind: 'config' | 'data'): string | undefined {
   const folder = canonicalPath(path)
   if (sharedFolders.has(folder)) return `${folder} belongs to the system: use a directory that is only for etcd`
-  const home = ['/home', '/root'].find((place) => isWithin(folder, place))
+  const home = ['/home', '/root'].find((parent) => isWithin(folder, parent))
   if (home !== undefined)
     return `the etcd service cannot read ${home} (ProtectHome): use another directory, such as /var/lib/etcd`
-  const volatile = volatileFolders.find((place) => isWithin(folder, place))
+  const volatile = volatileFolders.find((parent) => isWithin(folder, parent))
   if (volatile !== undefined) {
     const why =
       kind === 'data' ? 'the member would lose its data' : 'the member would lose its settings and certificates'

@@ -3,8 +3,8 @@ import type { Cluster, NodeName, Paths } from '../model.ts'
 
 /** Returns the key of the inventory that sets this directory of a node: `paths.data` or `nodes.node1.paths.data`. */
 export function pathKey({ nodes }: Cluster, name: NodeName, key: keyof Paths): string {
-  const own = nodes.find((node) => node.name === name)?.paths ?? {}
-  return key in own ? ownPathKey(name, key) : `paths.${key}`
+  const nodePaths = nodes.find((node) => node.name === name)?.paths ?? {}
+  return key in nodePaths ? ownPathKey(name, key) : `paths.${key}`
 }
 
 export function ownPathKey(name: NodeName, key: keyof Paths): string {

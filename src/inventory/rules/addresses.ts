@@ -9,29 +9,29 @@ export const defaultPorts = { peer: 2380, client: 2379, ssh: 22 }
 
 /** Checks that no two members share an address and port, and that each member has its own host. */
 export function addressProblems({ nodes = {}, ssh }: Partly<Inventory>): InventoryProblem[] {
-  const taken = new Map<string, string>()
-  const reached = new Map<string, string>()
+  const nodeBySocket = new Map<string, string>()
+  const nodeBySshRoute = new Map<string, string>()
   return Object.entries(nodes).flatMap(([name, node = {}]) => {
-    const problems = endpointProblems(name, node, taken)
-    return problems.length > 0 ? problems : hostProblems(name, node, ssh, reached)
+    const problems = endpointProblems(name, node, nodeBySocket)
+    return problems.length > 0 ? problems : hostProblems(name, node, ssh, nodeBySshRoute)
   })
 }
 
-function endpointProblems(name: string, node: NodeParts, taken: Map<string, string>): InventoryProblem[] {
+function endpointProblems(name: string, node: NodeParts, nodeBySocket: Map<string, string>): InventoryProblem[] {
   const problems: InventoryProblem[] = []
   const reported = new Set<string>()
   for (const kind of ['peer', 'client'] as const) {
-    const own = node[kind]?.address
-    const address = own ?? node.address
+    const endpointAddress = node[kind]?.address
+    const address = endpointAddress ?? node.address
     if (address === undefined) continue
     const port = node[kind]?.port ?? defaultPorts[kind]
-    const place = `${canonicalAddress(address)} port ${port}`
-    const other = taken.get(place)
-    taken.set(place, other ?? name)
-    const path = own === undefined ? ['nodes', name, 'address'] : ['nodes', name, kind, 'address']
+    const socket = `${canonicalAddress(address)} port ${port}`
+    const other = nodeBySocket.get(socket)
+    nodeBySocket.set(socket, other ?? name)
+    const path = endpointAddress === undefined ? ['nodes', name, 'address'] : ['nodes', name, kind, 'address']
     if (other === undefined || other === name || reported.has(path.join())) continue
     reported.add(path.join())
-    problems.push({ path, reason: `${place} is already used by ${other}` })
+    problems.push({ path, reason: `${socket} is already used by ${other}` })
   }
   const peerPort = node.peer?.port ?? defaultPorts.peer
   if (peerPort === (node.client?.port ?? defaultPorts.client)) {
@@ -48,14 +48,14 @@ function hostProblems(
   name: string,
   node: NodeParts,
   all: Partly<Inventory>['ssh'],
-  reached: Map<string, string>,
+  nodeBySshRoute: Map<string, string>,
 ): InventoryProblem[] {
   const ssh = { ...all, ...node.ssh }
   const host = ssh.host ?? node.address ?? node.client?.address
   if (host === undefined) return []
-  const way = JSON.stringify([canonicalAddress(host), ssh.port ?? defaultPorts.ssh, ssh.jump ?? false])
-  const other = reached.get(way)
-  reached.set(way, other ?? name)
+  const sshRoute = JSON.stringify([canonicalAddress(host), ssh.port ?? defaultPorts.ssh, ssh.jump ?? false])
+  const other = nodeBySshRoute.get(sshRoute)
+  nodeBySshRoute.set(sshRoute, other ?? name)
   if (other === undefined) return []
   const reason = `leads to the same host as for ${other} (${host}, port ${ssh.port ?? defaultPorts.ssh}): each member needs its own host`
   return [{ path: ['nodes', name, 'ssh'], reason }]

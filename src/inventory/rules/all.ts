@@ -5,25 +5,28 @@ import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
 import { metricsPortProblems } from '../network/metrics-port.ts'
 import type { Partly } from '../partly.ts'
-import { pathProblems } from '../paths/path-rules.ts'
+import { pathRuleProblems } from '../paths/path-rules.ts'
 import { defaults } from '../schema.ts'
 import { addressProblems } from './addresses.ts'
-import { authProblems, authWarnings } from './auth.ts'
-import { backupProblems, backupWarnings } from './backup.ts'
+import { authRuleProblems, authRuleWarnings } from './auth.ts'
+import { backupProblems, backupRuleWarnings } from './backup.ts'
 import { deliveryProblems } from './deliveries.ts'
 import { listenProblems } from './listen.ts'
 import { settingsProblems } from './settings.ts'
-import { signerProblems } from './signer.ts'
+import { signerRuleProblems } from './signer.ts'
 import { timeoutWarnings } from './timeouts.ts'
 import { transportProblems } from './transport.ts'
 
-export interface Verdict {
+export interface InventoryVerdict {
   problems: InventoryProblem[]
   warnings: string[]
 }
 
-/** Checks whether values are valid together. schema.ts checks each value by itself. */
-export function judge(inventory: Partly<Inventory>): Verdict {
+/**
+ * Checks whether the values of an inventory are valid together, whereas schema.ts checks each by itself. Any value may
+ * be missing here.
+ */
+export function judgeInventory(inventory: Partly<Inventory>): InventoryVerdict {
   const version = versionVerdict(inventory.version)
   const members = memberVerdict(Object.keys(inventory.nodes ?? {}))
   const settings = settingsProblems(inventory)
@@ -33,14 +36,14 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...members.problems,
       ...addressProblems(inventory),
       ...listenProblems(inventory),
-      ...pathProblems(inventory),
-      ...sourceProblems(inventory),
+      ...pathRuleProblems(inventory),
+      ...buildFromSourceProblems(inventory),
       ...backupProblems(inventory),
-      ...authProblems(inventory),
+      ...authRuleProblems(inventory),
       ...deliveryProblems(inventory),
       ...transportProblems(inventory),
       ...lifetimeProblems(inventory.tls ?? {}),
-      ...signerProblems(inventory),
+      ...signerRuleProblems(inventory),
       ...settings.problems,
       ...certificateFitProblems(inventory),
       ...metricsPortProblems(inventory),
@@ -49,16 +52,16 @@ export function judge(inventory: Partly<Inventory>): Verdict {
       ...members.warnings,
       ...version.warnings,
       ...settings.warnings,
-      ...withoutEffect(inventory.tls ?? {}),
+      ...ineffectiveTlsWarnings(inventory.tls ?? {}),
       ...mirrorWarnings(inventory.binaries),
-      ...backupWarnings(inventory),
-      ...authWarnings(inventory),
+      ...backupRuleWarnings(inventory),
+      ...authRuleWarnings(inventory),
       ...timeoutWarnings(inventory),
     ],
   }
 }
 
-function versionVerdict(version: string | undefined): Verdict {
+function versionVerdict(version: string | undefined): InventoryVerdict {
   if (version === undefined) return { problems: [], warnings: [] }
   const checked = checkVersion(version)
   if ('message' in checked)
@@ -66,7 +69,7 @@ function versionVerdict(version: string | undefined): Verdict {
   return { problems: [], warnings: checked.warnings }
 }
 
-function memberVerdict(names: string[]): Verdict {
+function memberVerdict(names: string[]): InventoryVerdict {
   const problems: InventoryProblem[] = []
   const seen = new Map<string, string>()
   for (const name of names) {
@@ -112,23 +115,26 @@ function lifetimeProblems({ leafDays, caYears, clients }: Partly<NonNullable<Inv
       ? [
           {
             path: ['tls', 'clients', ownClient],
-            reason: 'this name is reserved for the certificate of etcdctl on the hosts',
+            reason: 'this name is reserved for the certificate of etcd-deploy itself',
           },
         ]
       : []),
   ]
 }
 
-function withoutEffect(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
+function ineffectiveTlsWarnings(tls: Partly<NonNullable<Inventory['tls']>>): string[] {
   if (tls.mode === 'server' && tls.clientCertAuth !== undefined)
     return ['tls.clientCertAuth has no effect: tls.mode is server, so clients send no certificates']
   if (tls.mode !== 'off') return []
-  const idle = Object.keys(tls).filter((key) => key !== 'mode' && key !== 'pki')
-  return idle.map((key) => `tls.${key} has no effect: tls.mode is off, so no certificates are issued`)
+  const ineffectiveKeys = Object.keys(tls).filter((key) => key !== 'mode' && key !== 'pki')
+  return ineffectiveKeys.map((key) => `tls.${key} has no effect: tls.mode is off, so no certificates are issued`)
 }
 
-/** Before 3.5, etcd was a single Go module, whose version the module proxy does not accept. */
-function sourceProblems({ binaries, version = '' }: Partly<Inventory>): InventoryProblem[] {
+/**
+ * `binaries: 'source'` builds etcd from the Go module proxy. That needs 3.5 or later: before, etcd was a single Go
+ * module, whose version the proxy does not accept.
+ */
+function buildFromSourceProblems({ binaries, version = '' }: Partly<Inventory>): InventoryProblem[] {
   const release = parseVersion(version)
   if (release === undefined || atLeast(release, '3.5.0')) return []
   // `{ folder: 'source' }` names a directory.
@@ -145,8 +151,8 @@ function mirrorWarnings(binaries: Partly<Inventory['binaries']>): string[] {
   return sources.flatMap((source: unknown) => {
     if (typeof source !== 'object' || source === null || !('mirror' in source) || 'sha256' in source) return []
     const url = URL.parse(String(source.mirror))
-    const open = url?.protocol === 'http:' && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(url.hostname)
-    return open
+    const isPlainHttp = url?.protocol === 'http:' && !/^(localhost|127\.[\d.]+|\[::1\])$/.test(url.hostname)
+    return isPlainHttp
       ? [
           `binaries: ${url.origin} does not use https: an attacker in the network could change the files and SHA256SUMS; set sha256`,
         ]

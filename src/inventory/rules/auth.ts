@@ -5,14 +5,14 @@ import { pathText, type InventoryProblem } from '../mistakes/describe.ts'
 import { quoted } from '../network/address.ts'
 import type { Partly } from '../partly.ts'
 
-/** Checks that users and roles fit each other, and that etcd-deploy can log in. */
-export function authProblems(inventory: Partly<Inventory>): InventoryProblem[] {
+/** Checks the inventory's `auth`: users and roles must fit each other, and etcd-deploy must be able to log in. */
+export function authRuleProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { auth } = inventory
   if (auth === undefined) return []
   return [...rootProblems(inventory), ...Object.keys(auth.users ?? {}).flatMap((name) => userProblems(auth, name))]
 }
 
-export function authWarnings(inventory: Partly<Inventory>): string[] {
+export function authRuleWarnings(inventory: Partly<Inventory>): string[] {
   const { auth, tls } = inventory
   if (auth === undefined) return []
   const withoutPassword = Object.entries(auth.users ?? {}).filter(([, user]) => user?.password === undefined)
@@ -26,27 +26,14 @@ export function authWarnings(inventory: Partly<Inventory>): string[] {
       ([name]) =>
         `${pathText(['auth', 'users', name])} cannot log in: it has no password, and ${whyNoCertificateLogin(inventory)}`,
     ),
-    ...(auth.tokenTtl !== undefined && hasOwnTokens(inventory)
+    ...(auth.tokenTtl !== undefined && ignoresTokenTtl(inventory)
       ? ['auth.tokenTtl has no effect with auth-token in settings, or with etcd 3.3']
       : []),
-    ...memberLoginWarnings(inventory),
     ...prefixWarnings(auth),
   ]
 }
 
-/** At the JSON gateway, a request with no token and no Accept header acts as the user of the server certificate. */
-function memberLoginWarnings(inventory: Partly<Inventory>): string[] {
-  const { auth, tls, nodes = {}, cluster = '' } = inventory
-  if (!logsInByCertificate(inventory)) return []
-  return (tls?.certificates === 'shared' ? [cluster] : Object.keys(nodes))
-    .filter((name) => name === root || Object.hasOwn(auth?.users ?? {}, name))
-    .map(
-      (name) =>
-        `auth: every client can act as the user ${name} at the JSON gateway, because a member's certificate has this common name: rename one of them`,
-    )
-}
-
-function hasOwnTokens({ version, settings, nodes = {} }: Partly<Inventory>): boolean {
+function ignoresTokenTtl({ version, settings, nodes = {} }: Partly<Inventory>): boolean {
   const all = [settings, ...Object.values(nodes).map((node) => node?.settings)]
   return /^v?3\.3\./.test(version ?? '') || all.some((each) => each?.['auth-token'] !== undefined)
 }
@@ -101,30 +88,30 @@ function userProblems({ roles = {}, users = {} }: Partly<AuthOptions>, name: str
 }
 
 /**
- * The prefix `/app` also covers `/app2/`, and `/app/*` does not cover `/app/x`. Both cause only a warning, because an
- * adopted cluster may have such roles.
+ * Warns of two mistakes in a role's prefixes: `/app` also covers `/app2/`, and `/app/*` does not cover `/app/x`. They
+ * are no errors, because a cluster that was taken over from another tool may have such roles.
  */
 function prefixWarnings({ roles = {} }: Partly<AuthOptions>): string[] {
-  const prefixes = Object.entries(roles).flatMap(([role, granted]) => {
+  const grants = Object.entries(roles).flatMap(([role, granted]) => {
     const all = accesses.flatMap((access) => granted?.[access] ?? [])
     return [...new Set(all.filter((keys) => typeof keys === 'string'))].map((prefix) => ({ role, prefix }))
   })
-  // In sorted order, the prefixes that a prefix covers follow it directly.
-  const roleLists = Map.groupBy(prefixes, ({ prefix }) => prefix)
-  const sorted = [...roleLists.keys()].toSorted()
-  const positions = new Map(sorted.map((prefix, at) => [prefix, at]))
-  const coveredBy = (prefix: string, role: string): (typeof prefixes)[number] | undefined => {
-    for (let at = (positions.get(prefix) ?? 0) + 1; sorted[at]?.startsWith(prefix) === true; at++) {
-      const other = roleLists.get(sorted[at] ?? '')?.find((each) => each.role !== role)
+  const grantsByPrefix = Map.groupBy(grants, ({ prefix }) => prefix)
+  const sorted = [...grantsByPrefix.keys()].toSorted()
+  const positions = new Map(sorted.map((prefix, index) => [prefix, index]))
+  // Finds a grant of another role whose prefix begins with this one. In sorted order, those follow it directly.
+  const firstCoveredGrant = (prefix: string, role: string): (typeof grants)[number] | undefined => {
+    for (let index = (positions.get(prefix) ?? 0) + 1; sorted[index]?.startsWith(prefix) === true; index++) {
+      const other = grantsByPrefix.get(sorted[index] ?? '')?.find((each) => each.role !== role)
       if (other !== undefined) return other
     }
     return undefined
   }
-  return prefixes.flatMap(({ role, prefix }) => {
+  return grants.flatMap(({ role, prefix }) => {
     if (prefix.includes('*'))
       return `${pathText(['auth', 'roles', role])}: etcd has no wildcards, so ${quoted(prefix)} covers only keys that contain this star: write ${quoted(prefix.slice(0, prefix.indexOf('*')))}`
     if (prefix === '' || prefix.endsWith('/')) return []
-    const other = coveredBy(prefix, role)
+    const other = firstCoveredGrant(prefix, role)
     if (other === undefined) return []
     return `${pathText(['auth', 'roles', role])}: the prefix ${quoted(prefix)} has no final slash, so it also covers ${quoted(other.prefix)} of the role ${other.role}`
   })

@@ -9,7 +9,9 @@ export function defaultBackupDirectory(service: string): string {
   return `/var/backups/${service}`
 }
 
-/** Checks that backups are not in a directory that `down` renames or removes. */
+/**
+ * Checks that backups are not in a directory that the command `down` renames or removes when it removes the cluster.
+ */
 export function backupProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { backup } = inventory
   if (backup === false || backup?.directory === undefined) return []
@@ -34,7 +36,11 @@ export function directoryCollisions({ paths, nodes = {} }: Partly<Inventory>, di
   )
 }
 
-export function backupWarnings({ backup, nodes = {} }: Partly<Inventory>): string[] {
+/**
+ * Warns about `backup.copyWith`, the command that copies each backup to another place: if a single host has none, or if
+ * it names a path that the systemd sandbox of the backup job hides.
+ */
+export function backupRuleWarnings({ backup, nodes = {} }: Partly<Inventory>): string[] {
   if (backup === undefined || backup === false) return []
   if (backup.copyWith === undefined)
     return Object.keys(nodes).length === 1

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import type { Inventory, MachineOptions } from '../define.ts'
 import { parseJump } from '../jump-text.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
@@ -10,8 +10,8 @@ import { defaultPaths, pathOptions } from '../paths/path-presets.ts'
 
 /** The name of an entry of `deliver.to` in messages. All entries with one name share a connection. */
 export function machineName({ user, host = '', port }: Partly<MachineOptions>): string {
-  const place = port === undefined ? host : placeText({ address: host, port })
-  return user === undefined ? place : `${user}@${place}`
+  const hostText = port === undefined ? host : socketAddressText({ address: host, port })
+  return user === undefined ? hostText : `${user}@${hostText}`
 }
 
 /** Lists the entries of `deliver.to` of all clients, each as a record. */
@@ -24,7 +24,9 @@ export function machineEntries({ tls }: Partly<Inventory>) {
   )
 }
 
+/** Checks `tls.clients.NAME.deliver`, with which etcd-deploy installs a client's certificate on other machines. */
 export function deliveryProblems(inventory: Partly<Inventory>): InventoryProblem[] {
+  // The certificate of a client is installed as NAME.crt, beside ca.crt.
   const clash = { path: ['tls', 'clients', 'ca'], reason: 'its certificate would replace ca.crt: use another name' }
   return [
     ...(inventory.tls?.clients?.['ca']?.deliver === undefined ? [] : [clash]),
@@ -46,19 +48,23 @@ function machineProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   })
 }
 
-/** `up` and `down` manage the directories of a member, and other users cannot read all of them. */
+/**
+ * Rejects a delivery into a member's own directories: `up` and `down` manage them, and other users cannot read them
+ * all.
+ */
 function directoryProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { paths, nodes = {}, tls } = inventory
-  const found = machineEntries(inventory).flatMap(({ client, name }): [string, InventoryProblem][] => {
+  const keyedProblems = machineEntries(inventory).flatMap(({ client, name }): [string, InventoryProblem][] => {
     const directory = tls?.clients?.[client]?.deliver?.directory
     if (directory === undefined || !Object.hasOwn(nodes, name)) return []
     const { config, data, wal } = { ...defaultPaths(paths), ...pathOptions(paths), ...nodes[name]?.paths }
-    const own = [config, `${canonicalPath(config)}-admin`, data, wal].find(
+    const memberDirectory = [config, `${canonicalPath(config)}-admin`, data, wal].find(
       (each) => each && isWithin(canonicalPath(directory), canonicalPath(each)),
     )
-    if (own === undefined) return []
-    const reason = `${own} belongs to the member on ${name}: use a directory outside it`
+    if (memberDirectory === undefined) return []
+    const reason = `${memberDirectory} belongs to the member on ${name}: use a directory outside it`
     return [[client, { path: ['tls', 'clients', client, 'deliver', 'directory'], reason }]]
   })
-  return [...new Map(found).values()]
+  // Report each client once, even if it is delivered to several nodes.
+  return [...new Map(keyedProblems).values()]
 }

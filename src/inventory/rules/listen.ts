@@ -32,12 +32,12 @@ function socketProblems(node: NodeParts): InventoryProblem[] {
 }
 
 function addressesWithoutName({ address, peer, client }: NodeParts): InventoryProblem[] {
-  const places: [string[], unknown][] = [
+  const addressKeys: [string[], unknown][] = [
     [['address'], peer?.address === undefined || client?.address === undefined ? address : undefined],
     [['peer', 'address'], peer?.address],
     [['client', 'address'], client?.address],
   ]
-  return places.flatMap(([path, value]) =>
+  return addressKeys.flatMap(([path, value]) =>
     typeof value === 'string' && isAddress(value)
       ? [{ path, reason: `${value} is not a DNS name, which tls.ipAddresses: false requires` }]
       : [],

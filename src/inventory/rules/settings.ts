@@ -1,29 +1,30 @@
 import { checkVersion } from '#etcd/releases/versions.ts'
-import { checkSettings, type Problem as SettingProblem } from '#etcd/settings/settings.ts'
+import { checkSettings, type SettingProblem } from '#etcd/settings/settings.ts'
 import type { Inventory } from '../define.ts'
 import type { InventoryProblem } from '../mistakes/describe.ts'
 import type { Partly } from '../partly.ts'
-import type { Verdict } from './all.ts'
+import type { InventoryVerdict } from './all.ts'
 
 type Values = Record<string, unknown>
 
 /** Checks the settings for all members, and those of each node, against the flags of this etcd version. */
-export function settingsProblems(inventory: Partly<Inventory>): Verdict {
+export function settingsProblems(inventory: Partly<Inventory>): InventoryVerdict {
   const checked = checkVersion(inventory.version)
   if ('message' in checked) return { problems: [], warnings: [] }
   const { version } = checked
-  const all: Values = inventory.settings ?? {}
-  const common = checkSettings(all, version)
+  const commonSettings: Values = inventory.settings ?? {}
+  const common = checkSettings(commonSettings, version)
   const problems = common.problems.map((problem) => located(problem, ['settings']))
   const warnings = common.warnings.map((warning) => `settings: ${warning}`)
 
   for (const [name, node] of Object.entries(inventory.nodes ?? {})) {
-    const own: Values | undefined = node?.settings
-    if (own === undefined) continue
-    const merged = checkSettings({ ...all, ...own }, version)
-    // Report a problem of the common settings once. If only the merged settings have a problem, it belongs to the node.
+    const nodeSettings: Values | undefined = node?.settings
+    if (nodeSettings === undefined) continue
+    const merged = checkSettings({ ...commonSettings, ...nodeSettings }, version)
+    // The merged settings repeat the problems of the common ones, which are reported above. Keep a problem only if the
+    // node sets that flag itself, or if the common settings alone do not have it.
     const newProblems = merged.problems.filter(
-      (problem) => !(!Object.hasOwn(own, problem.path) && common.problems.some((one) => same(one, problem))),
+      (problem) => !(!Object.hasOwn(nodeSettings, problem.path) && common.problems.some((one) => same(one, problem))),
     )
     problems.push(...newProblems.map((problem) => located(problem, ['nodes', name, 'settings'])))
     warnings.push(
@@ -31,16 +32,18 @@ export function settingsProblems(inventory: Partly<Inventory>): Verdict {
         .filter((warning) => !common.warnings.includes(warning))
         .map((warning) => `nodes.${name}.settings: ${warning}`),
     )
-    warnings.push(...unevenSettings(name, all, own))
+    warnings.push(...unevenSettings(name, commonSettings, nodeSettings))
   }
   return { problems, warnings }
 }
 
-const even = ['heartbeat-interval', 'election-timeout', 'quota-backend-bytes']
+const uniformFlags = ['heartbeat-interval', 'election-timeout', 'quota-backend-bytes']
 
 /** Members with different timing cause needless elections, and the smallest quota stops the writes of all members. */
-function unevenSettings(name: string, all: Values, own: Values): string[] {
-  const uneven = even.filter((flag) => own[flag] !== undefined && own[flag] !== all[flag])
+function unevenSettings(name: string, commonSettings: Values, nodeSettings: Values): string[] {
+  const uneven = uniformFlags.filter(
+    (flag) => nodeSettings[flag] !== undefined && nodeSettings[flag] !== commonSettings[flag],
+  )
   return uneven.map((flag) => `nodes.${name}.settings.${flag}: should be the same on all members`)
 }
 

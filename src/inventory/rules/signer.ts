@@ -7,8 +7,10 @@ import type { Partly } from '../partly.ts'
 import { localPath } from '../paths/local-path.ts'
 import type { Surroundings } from '../ssh.ts'
 
+/** A signer (`tls.signer`) is an external CA that signs our requests. Its option `for` selects among these kinds. */
 export const signedKinds = ['server', 'peer', 'client'] as const
 
+/** Fills in the defaults of `tls.signer`, and resolves its paths. Without `for`, it signs all kinds. */
 export function signerOf(options: SignerOptions, { home, folder }: Surroundings): Signer {
   const { ca, signWith, names = 'all', timeout = '1m' } = options
   return {
@@ -26,6 +28,7 @@ export function signerOf(options: SignerOptions, { home, folder }: Surroundings)
 
 const placeholders = ['request', 'certificate', 'use', 'name', 'days']
 
+/** Checks `signWith`, the program that signs a request, and the placeholders in its arguments. */
 export function signWithProblem(words: readonly string[]): string | undefined {
   const [program = '', ...args] = words
   if (program === '' || (args.length === 0 && /\s[-{]/.test(program)))
@@ -43,7 +46,8 @@ export function signedKindsProblem(kinds: readonly string[]): string | undefined
     : "write ['server'] for a CA that also signs for others, or ['server', 'peer', 'client'] for one that signs only for this cluster"
 }
 
-export function signerProblems({ tls, version }: Partly<Inventory>): InventoryProblem[] {
+/** Before etcd 3.5, rejects mutual TLS with a signer that signs only the server certificates. */
+export function signerRuleProblems({ tls, version }: Partly<Inventory>): InventoryProblem[] {
   const checked = checkVersion(version)
   const parsed = 'version' in checked ? parseVersion(checked.version) : undefined
   if (parsed === undefined || atLeast(parsed, '3.5.0')) return []

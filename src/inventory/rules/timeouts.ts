@@ -30,6 +30,7 @@ function inSeconds(path: Path, timeouts: Record<string, unknown> = {}): string[]
   )
 }
 
+/** Whether a number of milliseconds is implausibly small for this timeout, or is a whole number of hours in seconds. */
 function looksLikeSeconds(key: string, count: number): boolean {
   const isWholeHours = count % 3600 === 0 && count % 1000 !== 0
   return isWholeHours || count < (key === 'command' || key === 'start' ? 10_000 : 1000)

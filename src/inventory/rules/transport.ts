@@ -5,7 +5,10 @@ import { machineEntries } from './deliveries.ts'
 
 type Login = Partly<Omit<SshOptions, 'concurrency'>>
 
-/** The user must answer the prompts of the installed `ssh`, as a host writes them and could ask for any secret. */
+/**
+ * Rejects `password` and `passphrase` with the OpenSSH transport. The user must answer the prompts of `ssh` in person,
+ * because a host writes those prompts and could ask for any secret.
+ */
 export function transportProblems(inventory: Partly<Inventory>): InventoryProblem[] {
   const { ssh = {}, nodes = {} } = inventory
   const all = [
@@ -36,11 +39,11 @@ function secretsAt(path: InventoryProblem['path'], login: Pick<Login, 'password'
     .map((key) => ({
       path: [...path, key],
       reason: `cannot be used with the installed ssh (ssh.transport: openssh)`,
-      next: nexts[key],
+      next: adviceByKey[key],
     }))
 }
 
-const nexts = {
+const adviceByKey = {
   password: 'log in with a key, best from an agent; without ssh.password, ssh asks you for the password of each host',
   passphrase: 'add the key to an agent (ssh-add); without ssh.passphrase, ssh asks you for it',
 }

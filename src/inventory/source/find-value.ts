@@ -9,56 +9,63 @@ import type {
 } from '@babel/types'
 
 import { pathText } from '../mistakes/describe.ts'
-import { constantOf, exported, importedFrom, keyOf, lineOf, unwrapped, type Member } from './syntax.ts'
+import { constantOf, exported, importedFrom, propertyKey, lineOf, unwrapped, type ObjectMember } from './syntax.ts'
 
 export type Key = string | number
 export type Literal = StringLiteral | NumericLiteral | TemplateLiteral
 
 /**
- * Describes how the source sets a value. `through` names the constants that lead to it. The kind `missing` means that
- * `object` exists, but lacks the `rest` of the path.
+ * How the TypeScript source of an inventory sets a value, which decides whether a command can edit it:
+ * - `literal`: it is written as a string or number.
+ * - `missing`: it is not set. `object` is the innermost object on the path, and `rest` the keys that it lacks.
+ * - `computed`: it cannot be edited safely, for the reason `why`.
+ *
+ * `through` names the constants on the way to the value, such as `nodes` in `export default { nodes }`.
  */
-export type Written =
+export type WrittenValue =
   | { kind: 'literal'; literal: Literal; through: string[] }
   | { kind: 'missing'; object: ObjectExpression; rest: Key[]; through: string[] }
   | { kind: 'computed'; why: string }
 
-/** Finds the value at a path of the inventory in its source. */
-export function whereWritten(file: File, path: readonly Key[]): Written {
-  const way = wayTo(file, path)
-  if ('why' in way) return { kind: 'computed', why: way.why }
-  if ('object' in way) return { kind: 'missing', ...way }
+/** Finds the value at a path such as `['nodes', 'node1', 'address']` in the syntax tree of an inventory. */
+export function whereWritten(file: File, path: readonly Key[]): WrittenValue {
+  const lookup = followPath(file, path)
+  if ('why' in lookup) return { kind: 'computed', why: lookup.why }
+  if ('object' in lookup) return { kind: 'missing', ...lookup }
   const name = pathText(path)
-  const value = plain(file, way.found, name, way.through)
+  const value = resolveExpression(file, lookup.found, name, lookup.through)
   if ('why' in value) return { kind: 'computed', why: value.why }
   if (!isLiteral(value.found))
     return { kind: 'computed', why: `${name} is computed, not written as a string or number (${lineOf(value.found)})` }
-  return { kind: 'literal', literal: value.found, through: way.through }
+  return { kind: 'literal', literal: value.found, through: lookup.through }
 }
 
-/** Finds the property or list element at a path, whatever its value. Returns its parent's entries and its index. */
+/**
+ * Finds the property or list element at a path, whatever its value. Returns all `entries` of its parent, and its index
+ * (`at`) among them.
+ */
 export function propertyWritten(
   file: File,
   path: readonly Key[],
-): { entries: readonly (Member | Expression)[]; at: number; through: string[] } | { why: string } {
+): { entries: readonly (ObjectMember | Expression)[]; at: number; through: string[] } | { why: string } {
   const name = pathText(path)
-  const way = wayTo(file, path.slice(0, -1))
-  if ('why' in way) return way
-  if ('object' in way) return { why: `${name} is not set there` }
-  const holder = plain(file, way.found, `the parent of ${name}`, way.through)
+  const lookup = followPath(file, path.slice(0, -1))
+  if ('why' in lookup) return lookup
+  if ('object' in lookup) return { why: `${name} is not set there` }
+  const holder = resolveExpression(file, lookup.found, `the parent of ${name}`, lookup.through)
   if ('why' in holder) return holder
-  const object = holder.found
+  const parent = holder.found
   const key = path.at(-1)
-  if (object.type === 'ArrayExpression' && typeof key === 'number') {
-    const found = element(object, key, name)
-    return 'why' in found
-      ? found
-      : { entries: object.elements.filter((each) => each !== null), at: key, through: way.through }
+  if (parent.type === 'ArrayExpression' && typeof key === 'number') {
+    const listElement = element(parent, key, name)
+    return 'why' in listElement
+      ? listElement
+      : { entries: parent.elements.filter((each) => each !== null), at: key, through: lookup.through }
   }
-  if (object.type !== 'ObjectExpression') return { why: `the parent of ${name} is computed (${lineOf(object)})` }
-  const at = object.properties.findLastIndex((each) => each.type !== 'SpreadElement' && keyOf(each) === key)
-  if (at === -1) return { why: `${name} is not set there (${lineOf(object)})` }
-  return { entries: object.properties, at, through: way.through }
+  if (parent.type !== 'ObjectExpression') return { why: `the parent of ${name} is computed (${lineOf(parent)})` }
+  const at = parent.properties.findLastIndex((each) => each.type !== 'SpreadElement' && propertyKey(each) === key)
+  if (at === -1) return { why: `${name} is not set there (${lineOf(parent)})` }
+  return { entries: parent.properties, at, through: lookup.through }
 }
 
 export function valueOf(literal: Literal): string | number {
@@ -66,24 +73,24 @@ export function valueOf(literal: Literal): string | number {
 }
 
 /** Follows the path key by key, as far as it exists. */
-function wayTo(
+function followPath(
   file: File,
   path: readonly Key[],
 ): { found: Expression; through: string[] } | (Missing & { rest: Key[]; through: string[] }) | { why: string } {
   const top = exported(file)
   if ('why' in top) return top
-  let found: Expression = top.found
+  let current: Expression = top.found
   const through: string[] = []
   for (const [index, key] of path.entries()) {
     const name = pathText(path.slice(0, index + 1))
-    const holder = plain(file, found, `the parent of ${name}`, through)
+    const holder = resolveExpression(file, current, `the parent of ${name}`, through)
     if ('why' in holder) return holder
-    const inner = member(file, holder.found, key, name)
+    const inner = childAt(file, holder.found, key, name)
     if ('object' in inner) return { object: inner.object, rest: path.slice(index), through }
     if ('why' in inner) return inner
-    found = inner.found
+    current = inner.found
   }
-  return { found, through }
+  return { found: current, through }
 }
 
 type Lookup<T> = { found: T } | { why: string }
@@ -91,19 +98,22 @@ interface Missing {
   object: ObjectExpression
 }
 
-/** Unwraps an expression, and follows constants of the same file. */
-function plain(file: File, expression: Expression, name: string, through: string[]): Lookup<Expression> {
-  const found = unwrapped(expression)
-  if (found.type === 'CallExpression') return { why: `${name} is computed (${lineOf(found)})` }
-  if (found.type !== 'Identifier') return { found }
-  const constant = constantOf(file, found.name)
-  const from = importedFrom(file, found.name)
-  const place = `${found.name} (${lineOf(found)})`
-  if (from !== undefined) return { why: `${name} is ${place}, which comes from '${from}'` }
-  if (constant === undefined || through.includes(found.name)) return { why: `${name} is computed: ${place}` }
-  if (constant.isExported) return { why: `${name} is ${place}, which other files may use: it is exported` }
-  through.push(found.name)
-  return plain(file, constant.value, name, through)
+/**
+ * Unwraps an expression, and follows constants of the same file, whose names it appends to `through`. `name` describes
+ * the value in messages.
+ */
+function resolveExpression(file: File, expression: Expression, name: string, through: string[]): Lookup<Expression> {
+  const inner = unwrapped(expression)
+  if (inner.type === 'CallExpression') return { why: `${name} is computed (${lineOf(inner)})` }
+  if (inner.type !== 'Identifier') return { found: inner }
+  const constant = constantOf(file, inner.name)
+  const from = importedFrom(file, inner.name)
+  const reference = `${inner.name} (${lineOf(inner)})`
+  if (from !== undefined) return { why: `${name} is ${reference}, which comes from '${from}'` }
+  if (constant === undefined || through.includes(inner.name)) return { why: `${name} is computed: ${reference}` }
+  if (constant.isExported) return { why: `${name} is ${reference}, which other files may use: it is exported` }
+  through.push(inner.name)
+  return resolveExpression(file, constant.value, name, through)
 }
 
 function isLiteral(expression: Expression): expression is Literal {
@@ -111,7 +121,7 @@ function isLiteral(expression: Expression): expression is Literal {
   return expression.type === 'StringLiteral' || expression.type === 'NumericLiteral'
 }
 
-function member(file: File, holder: Expression, key: Key, name: string): Lookup<Expression> | Missing {
+function childAt(file: File, holder: Expression, key: Key, name: string): Lookup<Expression> | Missing {
   if (holder.type === 'ObjectExpression' && typeof key === 'string') return property(file, holder, key, name)
   if (holder.type === 'ArrayExpression' && typeof key === 'number') return element(holder, key, name)
   return { why: `the parent of ${name} is computed (${lineOf(holder)})` }
@@ -120,27 +130,30 @@ function member(file: File, holder: Expression, key: Key, name: string): Lookup<
 function element({ elements }: ArrayExpression, index: number, name: string): Lookup<Expression> {
   const spread = elements.slice(0, index + 1).find((each) => each?.type === 'SpreadElement')
   if (spread) return { why: `${name} may come from a spread in the list (${lineOf(spread)})` }
-  const found = elements[index]
-  return found ? { found: found as Expression } : { why: `${name} is not set there` }
+  const item = elements[index]
+  return item ? { found: item as Expression } : { why: `${name} is not set there` }
 }
 
 function property(file: File, object: ObjectExpression, key: string, name: string): Lookup<Expression> | Missing {
-  const at = object.properties.findLastIndex((each) => each.type !== 'SpreadElement' && keyOf(each) === key)
-  const found = object.properties[at]
-  const winner = object.properties.slice(at + 1).find((each) => mayHold(file, each, key))
-  if (winner !== undefined) {
-    const how = winner.type === 'SpreadElement' ? 'a spread in the object' : 'a computed key'
-    return { why: `${name} may come from ${how} (${lineOf(winner)})` }
+  const index = object.properties.findLastIndex((each) => each.type !== 'SpreadElement' && propertyKey(each) === key)
+  const match = object.properties[index]
+  const overriding = object.properties.slice(index + 1).find((each) => mayHold(file, each, key))
+  if (overriding !== undefined) {
+    const how = overriding.type === 'SpreadElement' ? 'a spread in the object' : 'a computed key'
+    return { why: `${name} may come from ${how} (${lineOf(overriding)})` }
   }
-  if (found === undefined) return { object }
-  if (found.type !== 'ObjectProperty') return { why: `${name} is computed by a function (${lineOf(found)})` }
-  return { found: found.value as Expression }
+  if (match === undefined) return { object }
+  if (match.type !== 'ObjectProperty') return { why: `${name} is computed by a function (${lineOf(match)})` }
+  return { found: match.value as Expression }
 }
 
-/** Returns true if a property may set the key. A spread always may, unless its object is written in the same file. */
-function mayHold(file: File, each: Member, key: string): boolean {
-  if (each.type !== 'SpreadElement') return (keyOf(each) ?? key) === key
-  const spread = plain(file, each.argument, '', [])
+/**
+ * Whether a property may set the key. A computed key always may. So may a spread, unless its object is written in the
+ * same file and lacks the key.
+ */
+function mayHold(file: File, each: ObjectMember, key: string): boolean {
+  if (each.type !== 'SpreadElement') return (propertyKey(each) ?? key) === key
+  const spread = resolveExpression(file, each.argument, '', [])
   if ('why' in spread || spread.found.type !== 'ObjectExpression') return true
   return spread.found.properties.some((inner) => mayHold(file, inner, key))
 }

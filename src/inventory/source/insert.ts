@@ -1,9 +1,10 @@
 import type { File, ObjectExpression, ObjectProperty } from '@babel/types'
 
-import { behindComments, commaBehind, ownLine } from './between.ts'
+import { behindComments, commaBehind, lineBreakBefore } from './between.ts'
 import type { Key } from './find-value.ts'
 import { nodesIn, span } from './syntax.ts'
 
+/** Replaces the source between two offsets with `text`. Equal offsets insert it. */
 export interface Splice {
   start: number
   end: number
@@ -15,12 +16,16 @@ export type Value = string | number | boolean
 /** The entries to insert into an object: values, records and lists. */
 export type Entries = Map<Key, Value | Entries>
 
+/** Sets the value at a path in `entries`, and creates the records on the way. */
 export function put(entries: Entries, [key = '', ...rest]: readonly Key[], value: Value): Entries {
   const within = entries.get(key)
   return entries.set(key, rest.length === 0 ? value : put(within instanceof Map ? within : new Map(), rest, value))
 }
 
-/** Inserts entries at the end of an object, in its own style. */
+/**
+ * Returns the edits that add entries at the end of an object literal in the inventory's source code, in the style of
+ * that object. `file` is the syntax tree of `source`.
+ */
 export function insertInto(source: string, file: File, object: ObjectExpression, entries: Entries): Splice[] {
   const style = styleOf(source, file, object)
   const parts = [...entries].map((entry) => entryText(entry, style))
@@ -28,21 +33,23 @@ export function insertInto(source: string, file: File, object: ObjectExpression,
   if (last === undefined) return [intoEmpty(source, object, parts)]
   const lastEnd = span(last).end
   const comma = commaBehind(source, file, lastEnd)
-  const newLine = ownLine(source, span(last).start)
-  if (newLine === undefined) {
-    const at = behindComments(source, file, comma ?? lastEnd, 'CommentBlock')
+  const breakAndIndent = lineBreakBefore(source, span(last).start)
+  // If the last property shares its line with other code, continue that line. Otherwise add one line for each entry.
+  if (breakAndIndent === undefined) {
+    const position = behindComments(source, file, comma ?? lastEnd, 'CommentBlock')
     const [before, after] = comma === undefined ? [`,${style.gap}`, ''] : [style.gap, ',']
-    return [{ start: at, end: at, text: before + parts.join(`,${style.gap}`) + after }]
+    return [{ start: position, end: position, text: before + parts.join(`,${style.gap}`) + after }]
   }
-  const at = lineEnd(source, behindComments(source, file, comma ?? lastEnd))
-  const lines = newLine + parts.join(`,${newLine}`)
-  if (comma !== undefined) return [{ start: at, end: at, text: `${lines},` }]
+  const position = lineEnd(source, behindComments(source, file, comma ?? lastEnd))
+  const lines = breakAndIndent + parts.join(`,${breakAndIndent}`)
+  if (comma !== undefined) return [{ start: position, end: position, text: `${lines},` }]
   return [
     { start: lastEnd, end: lastEnd, text: ',' },
-    { start: at, end: at, text: lines },
+    { start: position, end: position, text: lines },
   ]
 }
 
+/** Writes a value as a literal, with these quotes for a string. */
 export function spelled(value: Value, quote: string): string {
   if (typeof value !== 'string') return String(value)
   const escaped = value.replaceAll('\\', '\\\\').replaceAll(quote, `\\${quote}`)
@@ -58,6 +65,7 @@ export function quoteOf(source: string, file: File): string {
 
 interface Style {
   quote: string
+  /** Whether the object quotes keys that need no quotes, as JSON does. */
   quotesKeys: boolean
   colon: string
   /** Between entries on the same line. */
@@ -101,15 +109,15 @@ function valueText(value: Value | Entries, style: Style): string {
 function intoEmpty(source: string, object: ObjectExpression, parts: string[]): Splice {
   const { start, end } = span(object)
   const inner = source.slice(start + 1, end - 1)
-  const at = { start: start + 1, end: start + 1 }
-  const closing = ownLine(source, end - 1)
-  if (closing === undefined || !inner.includes('\n'))
-    return { ...at, text: ` ${parts.join(', ')}${/^\s/.test(inner) ? '' : ' '}` }
-  const newLine = closing + (closing.includes('\t') ? '\t' : '  ')
-  return { ...at, text: parts.map((part) => `${newLine}${part},`).join('') }
+  const position = { start: start + 1, end: start + 1 }
+  const closingIndent = lineBreakBefore(source, end - 1)
+  if (closingIndent === undefined || !inner.includes('\n'))
+    return { ...position, text: ` ${parts.join(', ')}${/^\s/.test(inner) ? '' : ' '}` }
+  const newLine = closingIndent + (closingIndent.includes('\t') ? '\t' : '  ')
+  return { ...position, text: parts.map((part) => `${newLine}${part},`).join('') }
 }
 
-/** Skips blanks at the end of the line. */
+/** Returns the end of the line if only blanks follow `offset`, and otherwise `offset`. */
 function lineEnd(source: string, offset: number): number {
   return offset + (/^[ \t]*(?=\r?\n)/.exec(source.slice(offset))?.[0].length ?? 0)
 }

@@ -1,7 +1,7 @@
 import type { Expression, File, MemberExpression, Node } from '@babel/types'
 
 import type { Path } from '../schema-keys.ts'
-import { constantOf, exported, keyOf, nodesIn, syntaxOf, unwrapped } from './syntax.ts'
+import { constantOf, exported, propertyKey, nodesIn, syntaxOf, unwrapped } from './syntax.ts'
 
 /** Finds the line of a path in an inventory's source. A computed value gets the line of its nearest parent key. */
 export function spotsOf(source: string): (path: Path) => Spot | undefined {
@@ -35,15 +35,15 @@ interface Spot {
 }
 
 /** Finds uses of `process.env.SITE`, also in constants of the file. */
-function variablesIn(file: File, expression: Expression, passed: readonly string[] = []): string[] {
-  const found = nodesIn(expression).flatMap((node) => {
-    if (node.type === 'Identifier' && !passed.includes(node.name)) {
+function variablesIn(file: File, expression: Expression, visited: readonly string[] = []): string[] {
+  const names = nodesIn(expression).flatMap((node) => {
+    if (node.type === 'Identifier' && !visited.includes(node.name)) {
       const constant = constantOf(file, node.name)
-      return constant === undefined ? [] : variablesIn(file, constant.value, [...passed, node.name])
+      return constant === undefined ? [] : variablesIn(file, constant.value, [...visited, node.name])
     }
     return node.type === 'MemberExpression' && isEnvironment(node.object) ? (propertyOf(node) ?? []) : []
   })
-  return [...new Set(found)]
+  return [...new Set(names)]
 }
 
 function isEnvironment(node: Node): boolean {
@@ -76,17 +76,17 @@ function entryOf(file: File, expression: Expression, key: PropertyKey): Entry | 
       if (literalOf(file, each.argument) === undefined) return undefined
       const spread = entryOf(file, each.argument, key)
       if (spread !== undefined) return spread
-    } else if (each.type === 'ObjectProperty' && keyOf(each) === String(key)) {
+    } else if (each.type === 'ObjectProperty' && propertyKey(each) === String(key)) {
       return { line: each.loc?.start.line, value: each.value as Expression }
     }
   }
   return undefined
 }
 
-/** Unwraps an expression, and follows constants of the same file. */
+/** Returns the object or array literal that an expression stands for, also through constants of the same file. */
 function literalOf(file: File, expression: Expression): Expression | undefined {
-  const found = unwrapped(expression)
-  if (found.type === 'ObjectExpression' || found.type === 'ArrayExpression') return found
-  const constant = found.type === 'Identifier' ? constantOf(file, found.name) : undefined
+  const inner = unwrapped(expression)
+  if (inner.type === 'ObjectExpression' || inner.type === 'ArrayExpression') return inner
+  const constant = inner.type === 'Identifier' ? constantOf(file, inner.name) : undefined
   return constant && literalOf(file, constant.value)
 }

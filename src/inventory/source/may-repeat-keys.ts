@@ -12,8 +12,8 @@ const token = new RegExp(
 )
 
 /**
- * Scans valid source without a parser. Returns false only if no object has a key twice: syntax that the scan cannot
- * follow, such as a regular expression, counts as a suspicion.
+ * A quick scan of valid source, without a parser. Returns false only if no object has a key twice. Returns true for
+ * syntax that the scan cannot follow, such as a regular expression.
  */
 export function mayRepeatKeys(source: string): boolean {
   try {

@@ -9,26 +9,30 @@ import { schema } from '../schema.ts'
 import type { InventoryEdit } from './edit.ts'
 import type { Key } from './find-value.ts'
 
-/** Returns the edits that replace a member's old address everywhere. `raw` is the export of the inventory's file. */
+/**
+ * Returns the edits of the inventory file for a member that moves to other addresses or ports. They replace its old
+ * address everywhere. `raw` is the object that the file exports, before defaults are filled in.
+ */
 export function moveEdits(raw: unknown, move: Move): InventoryEdit[] {
   const inventory = schema.parse(raw)
   const node = inventory.nodes[move.node]
   if (node === undefined) return []
   const { to } = move
   const successor = successors(move)
-  const at = ['nodes', move.node]
+  const parentPath = ['nodes', move.node]
   const address = movedAddress(node, to, successor)
   const others = Object.entries(inventory.nodes).flatMap(([name, each]) => (name === move.node ? [] : [each]))
+  // `tls.sans` applies to all nodes, so an old address stays there if another node still uses it.
   const usedByOthers = new Set(others.flatMap(namesOf).map(canonicalAddress))
-  const unused = new Map([...successor].filter(([old]) => !usedByOthers.has(old)))
+  const sharedSuccessor = new Map([...successor].filter(([old]) => !usedByOthers.has(old)))
   return [
-    ...(address === undefined ? [] : setValue([...at, 'address'], node.address, address)),
-    ...endpointEdits(at, node, 'peer', address, to),
-    ...endpointEdits(at, node, 'client', address, to),
-    ...advertiseEdits([...at, 'client', 'advertise'], node.client?.advertise, to.client),
-    ...replaceNames([...at, 'sans'], node.sans, successor),
-    ...(node.ssh?.host === undefined ? [] : replaceName([...at, 'ssh', 'host'], node.ssh.host, successor)),
-    ...replaceNames(['tls', 'sans'], inventory.tls?.sans, unused),
+    ...(address === undefined ? [] : setValue([...parentPath, 'address'], node.address, address)),
+    ...endpointEdits(parentPath, node, 'peer', address, to),
+    ...endpointEdits(parentPath, node, 'client', address, to),
+    ...advertiseEdits([...parentPath, 'client', 'advertise'], node.client?.advertise, to.client),
+    ...replaceNames([...parentPath, 'sans'], node.sans, successor),
+    ...(node.ssh?.host === undefined ? [] : replaceName([...parentPath, 'ssh', 'host'], node.ssh.host, successor)),
+    ...replaceNames(['tls', 'sans'], inventory.tls?.sans, sharedSuccessor),
     // The common `ssh.host` moves too if only this node uses it.
     ...(inventory.ssh?.host !== undefined && others.every(({ ssh }) => ssh?.host !== undefined)
       ? replaceName(['ssh', 'host'], inventory.ssh.host, successor)
@@ -40,7 +44,7 @@ type Successors = ReadonlyMap<string, string>
 
 /** Maps each address that the node no longer uses at all to the one that replaces it. */
 function successors({ from, to }: Move): Successors {
-  const stays = new Set(addressesOf(to))
+  const stillUsed = new Set(addressesOf(to))
   const pairs = [
     [from.client.address, to.client.address],
     [from.peer.address, to.peer.address],
@@ -48,9 +52,12 @@ function successors({ from, to }: Move): Successors {
     ...listensOf(from.peer).map((each, index) => [each, listensOf(to.peer)[index] ?? to.peer.listen]),
     ...from.client.advertise.map((each, index) => [each, to.client.advertise[index] ?? to.client.address]),
   ] as [string, string][]
-  const left = pairs.filter(([old, next]) => !stays.has(old) && !isEverywhere(old) && !isEverywhere(next))
-  // The first pair for an old address wins, so the client address comes first: people use that one too.
-  return new Map(left.toReversed())
+  const replaced = pairs.filter(
+    ([old, next]) => !stillUsed.has(old) && !existsOnEveryHost(old) && !existsOnEveryHost(next),
+  )
+  // If an old address has several successors, the first pair wins, because a Map keeps the last entry of a key. The
+  // client address is listed first, as it is also the one that people use to reach the host.
+  return new Map(replaced.toReversed())
 }
 
 function namesOf({ address, peer, client, sans = [] }: NodeOptions): string[] {
@@ -59,66 +66,73 @@ function namesOf({ address, peer, client, sans = [] }: NodeOptions): string[] {
 }
 
 /** Loopback and wildcard addresses exist on every host, so a move never replaces them. */
-function isEverywhere(address: string): boolean {
+function existsOnEveryHost(address: string): boolean {
   return isWildcard(address) || isLoopbackHost(address)
 }
 
-/** Returns the new value of the node's `address`. It stays the same if peers or clients still use it. */
+/**
+ * Returns the new value of the node's `address`, the default for its peer and client addresses. It stays the same if
+ * peers or clients still use it. Otherwise it follows an endpoint that has no address of its own.
+ */
 function movedAddress({ address, peer, client }: NodeOptions, to: Endpoints, successor: Successors) {
   if (address === undefined) return undefined
-  const now = canonicalAddress(address)
-  if (now === to.peer.address || now === to.client.address) return now
+  const current = canonicalAddress(address)
+  if (current === to.peer.address || current === to.client.address) return current
   if (client?.address === undefined) return to.client.address
   if (peer?.address === undefined) return to.peer.address
-  return successor.get(now) ?? now
+  return successor.get(current) ?? current
 }
 
+/**
+ * Edits the node's `peer` or `client`. `inherited` is the node's new `address`, which applies if the endpoint has none.
+ */
 function endpointEdits(
-  at: readonly Key[],
+  parentPath: readonly Key[],
   node: NodeOptions,
   kind: 'peer' | 'client',
   inherited: string | undefined,
   to: Endpoints,
 ): InventoryEdit[] {
-  const now = node[kind] ?? {}
+  const current = node[kind] ?? {}
   const { address, port, listen } = to[kind]
   return [
-    ...setValue([...at, kind, 'address'], now.address, address, inherited),
-    ...setValue([...at, kind, 'port'], now.port, port, defaultPorts[kind]),
-    ...(Array.isArray(now.listen)
+    ...setValue([...parentPath, kind, 'address'], current.address, address, inherited),
+    ...setValue([...parentPath, kind, 'port'], current.port, port, defaultPorts[kind]),
+    ...(Array.isArray(current.listen)
       ? replaceNames(
-          [...at, kind, 'listen'],
-          now.listen,
+          [...parentPath, kind, 'listen'],
+          current.listen,
           new Map(listensOf(endpoint(node, kind)).map((old, index) => [old, listensOf(to[kind])[index] ?? listen])),
         )
-      : setValue([...at, kind, 'listen'], now.listen, listen, defaultListen(address))),
+      : setValue([...parentPath, kind, 'listen'], current.listen, listen, defaultListen(address))),
   ]
 }
 
 function advertiseEdits(
-  at: readonly Key[],
-  now: string | string[] | undefined,
+  parentPath: readonly Key[],
+  current: string | string[] | undefined,
   { address, advertise }: ClientEndpoint,
 ): InventoryEdit[] {
   const [first = address] = advertise
-  if (!Array.isArray(now) && advertise.length === 1) return setValue(at, now, first, address)
-  const list = Array.isArray(now) ? now : []
-  return advertise.flatMap((each, index) => setValue([...at, index], list[index], each))
+  // `advertise` is a string or a list. A single address does not turn it into a list.
+  if (!Array.isArray(current) && advertise.length === 1) return setValue(parentPath, current, first, address)
+  const list = Array.isArray(current) ? current : []
+  return advertise.flatMap((each, index) => setValue([...parentPath, index], list[index], each))
 }
 
 function replaceNames(
-  at: readonly Key[],
+  parentPath: readonly Key[],
   names: readonly string[] | undefined,
   successor: Successors,
 ): InventoryEdit[] {
-  return (names ?? []).flatMap((name, index) => replaceName([...at, index], name, successor))
+  return (names ?? []).flatMap((name, index) => replaceName([...parentPath, index], name, successor))
 }
 
 function replaceName(path: readonly Key[], name: string, successor: Successors): InventoryEdit[] {
   return setValue(path, name, successor.get(canonicalAddress(name)) ?? canonicalAddress(name))
 }
 
-/** No edit if the value is already right. `byDefault`: the value if the key is missing. */
+/** Returns the edit that sets a key, or none if it has the value already. A missing key has the value `byDefault`. */
 function setValue<Value extends string | number>(
   path: readonly Key[],
   from: Value | undefined,
@@ -126,6 +140,6 @@ function setValue<Value extends string | number>(
   byDefault?: Value,
 ): InventoryEdit[] {
   if (from === undefined) return to === byDefault ? [] : [{ path, to }]
-  const now = typeof from === 'string' ? canonicalAddress(from) : from
-  return now === to ? [] : [{ path, from, to }]
+  const current = typeof from === 'string' ? canonicalAddress(from) : from
+  return current === to ? [] : [{ path, from, to }]
 }

@@ -1,33 +1,33 @@
 import type { Node } from '../model.ts'
 import { defaultPorts } from '../rules/addresses.ts'
 
-interface Place {
+interface AddressAndPort {
   address: string
   port: number
 }
 
 interface Entry extends Pick<Node, 'paths'> {
-  peer: Place
-  client: Place
+  peer: AddressAndPort
+  client: AddressAndPort
 }
 
 /** Returns the entry that adds a node to `nodes` in an inventory: `node4: { address: '10.0.0.4' }`. */
 export function nodeEntry(name: string, { peer, client, paths = {} }: Entry): string {
   const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : `'${name}'`
-  const isWhole = peer.address === client.address
+  const hasOneAddress = peer.address === client.address
   const folders = Object.entries(paths).map(([kind, path]) => `${kind}: '${path}'`)
   const values = [
-    ...(isWhole ? [`address: '${peer.address}'`] : []),
-    ...endpointValue('peer', peer, isWhole),
-    ...endpointValue('client', client, isWhole),
+    ...(hasOneAddress ? [`address: '${peer.address}'`] : []),
+    ...endpointValue('peer', peer, hasOneAddress),
+    ...endpointValue('client', client, hasOneAddress),
     ...keyWith('paths', folders),
   ]
   return `${key}: { ${values.join(', ')} }`
 }
 
-function endpointValue(kind: 'peer' | 'client', { address, port }: Place, isWhole: boolean): string[] {
+function endpointValue(kind: 'peer' | 'client', { address, port }: AddressAndPort, hasOneAddress: boolean): string[] {
   const values = [
-    ...(isWhole ? [] : [`address: '${address}'`]),
+    ...(hasOneAddress ? [] : [`address: '${address}'`]),
     ...(port === defaultPorts[kind] ? [] : [`port: ${port}`]),
   ]
   return keyWith(kind, values)

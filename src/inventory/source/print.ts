@@ -1,10 +1,10 @@
 /** Prints plain data as TypeScript with the same value. No text in it can end its literal and run as code. */
-export function sourceText(value: unknown, indent = '', width = 100): string {
+export function typeScriptText(value: unknown, indent = '', width = 100): string {
   if (typeof value === 'string') return literal(value)
   if (typeof value !== 'object' || value === null) return String(value)
   const parts = Array.isArray(value)
-    ? value.map((each) => sourceText(each, `${indent}  `, width))
-    : Object.entries(value).map(([key, each]) => `${keyText(key)}: ${sourceText(each, `${indent}  `, width)}`)
+    ? value.map((each) => typeScriptText(each, `${indent}  `, width))
+    : Object.entries(value).map(([key, each]) => `${keyText(key)}: ${typeScriptText(each, `${indent}  `, width)}`)
   const [open, close] = Array.isArray(value) ? ['[', ']'] : ['{', '}']
   if (parts.length === 0) return open + close
   const space = Array.isArray(value) ? '' : ' '

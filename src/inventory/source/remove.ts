@@ -1,7 +1,7 @@
 import type { File, Node } from '@babel/types'
 
 import { pathText } from '../mistakes/describe.ts'
-import { behindComments, commaBehind, lastCommentIn, ownLine } from './between.ts'
+import { behindComments, commaBehind, lastCommentIn, lineBreakBefore } from './between.ts'
 import { spliced, type Edited } from './edit.ts'
 import { propertyWritten, type Key } from './find-value.ts'
 import type { Splice } from './insert.ts'
@@ -16,36 +16,38 @@ export function removeFromSource(source: string, path: readonly Key[]): Edited {
   const syntax = syntaxOf(source)
   if ('why' in syntax) return { kind: 'computed', why: syntax.why }
   const { file } = syntax
-  const found = propertyWritten(file, path)
-  if ('why' in found) return { kind: 'computed', why: found.why }
-  const shared = found.through.find((constant) => usesOf(file, constant) > 1)
+  const located = propertyWritten(file, path)
+  if ('why' in located) return { kind: 'computed', why: located.why }
+  const shared = located.through.find((constant) => usesOf(file, constant) > 1)
   if (shared !== undefined) {
     const why = `${pathText(path)} is in the constant ${shared}, which the file also uses elsewhere`
     return { kind: 'computed', why }
   }
-  return { kind: 'edited', text: spliced(source, cuts(source, file, found)) }
+  return { kind: 'edited', text: spliced(source, cuts(source, file, located)) }
 }
 
 function cuts(source: string, file: File, { entries, at }: { entries: readonly Node[]; at: number }): Splice[] {
-  const [before, property] = [entries[at - 1], entries[at]]
+  const before = entries[at - 1]
+  const property = entries[at]
   if (property === undefined) return []
   const { start, end } = span(property)
   const comma = commaBehind(source, file, end)
-  if (comma !== undefined) return [cut(source, file, start, comma)]
+  if (comma !== undefined) return [deletion(source, file, start, comma)]
   const tail = behindComments(source, file, end, 'CommentBlock')
   const commaBefore = before && commaBehind(source, file, span(before).end)
-  if (commaBefore === undefined) return [cut(source, file, start, tail)]
+  if (commaBefore === undefined) return [deletion(source, file, start, tail)]
   // This is the last property and has no comma, so the one before it loses its comma.
   const separator = { start: commaBefore - 1, end: commaBefore, text: '' }
-  if (ownLine(source, start) !== undefined) return [separator, cut(source, file, start, tail)]
-  const beginsLine = ownLine(source, separator.start) !== undefined && source.slice(commaBefore, start).trim() === ''
-  if (beginsLine) return [cut(source, file, separator.start, tail)]
+  if (lineBreakBefore(source, start) !== undefined) return [separator, deletion(source, file, start, tail)]
+  const beginsLine =
+    lineBreakBefore(source, separator.start) !== undefined && source.slice(commaBefore, start).trim() === ''
+  if (beginsLine) return [deletion(source, file, separator.start, tail)]
   return [separator, { start: lastCommentIn(file, commaBefore, start) ?? commaBefore, end: tail, text: '' }]
 }
 
 /** Cuts whole lines if nothing else is on them, else also the blanks on one side. */
-function cut(source: string, file: File, start: number, end: number): Splice {
-  const beginsLine = ownLine(source, start) !== undefined
+function deletion(source: string, file: File, start: number, end: number): Splice {
+  const beginsLine = lineBreakBefore(source, start) !== undefined
   const lineBreak = /^[ \t]*\r?\n/
   const behind = behindComments(source, file, end)
   const rest = lineBreak.exec(source.slice(behind))?.[0]

@@ -1,7 +1,7 @@
 import type { Node } from '@babel/types'
 
 import { quoted } from '../network/address.ts'
-import { keyOf, lineOf, nodesIn, syntaxOf } from './syntax.ts'
+import { propertyKey, lineOf, nodesIn, syntaxOf } from './syntax.ts'
 
 /** A generated file can repeat thousands of keys. */
 const maxShown = 10
@@ -13,7 +13,7 @@ export function repeatedKeys(source: string): string[] {
   const warnings = nodesIn(syntax.file).flatMap((node) => {
     if (node.type !== 'ObjectExpression') return []
     const properties = node.properties.filter((each) => each.type === 'ObjectProperty')
-    return [...Map.groupBy(properties, keyOf)].flatMap(([key, same]) =>
+    return [...Map.groupBy(properties, propertyKey)].flatMap(([key, same]) =>
       key === undefined || same.length === 1 ? [] : [warningOf(key, same)],
     )
   })

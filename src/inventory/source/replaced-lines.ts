@@ -8,9 +8,10 @@ export interface ReplacedLines {
 
 /** Compares a text before and after one edit. */
 export function replacedLines(old: string, edited: string): ReplacedLines {
-  const [from, to] = [linesOf(old), linesOf(edited)]
-  const start = alike(from, to)
-  const end = Math.min(alike(from.toReversed(), to.toReversed()), Math.min(from.length, to.length) - start)
+  const from = linesOf(old)
+  const to = linesOf(edited)
+  const start = commonPrefixLength(from, to)
+  const end = Math.min(commonPrefixLength(from.toReversed(), to.toReversed()), Math.min(from.length, to.length) - start)
   return {
     before: from.slice(Math.max(0, start - contextLines), start),
     was: from.slice(start, from.length - end),
@@ -23,9 +24,9 @@ export function replacedLines(old: string, edited: string): ReplacedLines {
 export function withoutEdit(text: string, { before, was, is, after }: ReplacedLines): string | undefined {
   const lines = linesOf(text)
   const expected = [...before, ...is, ...after]
-  const places = lines.flatMap((_, at) => (expected.every((line, index) => lines[at + index] === line) ? [at] : []))
-  const [at] = places
-  if (at === undefined || places.length > 1) return undefined
+  const matches = lines.flatMap((_, at) => (expected.every((line, index) => lines[at + index] === line) ? [at] : []))
+  const [at] = matches
+  if (at === undefined || matches.length > 1) return undefined
   return lines.toSpliced(at + before.length, is.length, ...was).join('')
 }
 
@@ -36,7 +37,7 @@ function linesOf(text: string): string[] {
   return text.split(/(?<=\n)/)
 }
 
-function alike(one: readonly string[], other: readonly string[]): number {
+function commonPrefixLength(one: readonly string[], other: readonly string[]): number {
   const differs = one.findIndex((line, index) => line !== other[index])
   return differs === -1 ? one.length : differs
 }

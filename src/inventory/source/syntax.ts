@@ -14,8 +14,8 @@ export function exported({ program }: File): { found: Expression } | { why: stri
   const statement = program.body.find((each) => each.type === 'ExportDefaultDeclaration')
   if (statement === undefined) return { why: 'the file has no export default' }
   const { declaration } = statement
-  const isMade = ['FunctionDeclaration', 'ClassDeclaration', 'TSDeclareFunction'].includes(declaration.type)
-  return isMade ? { why: 'a function makes the inventory' } : { found: declaration as Expression }
+  const isFunctionOrClass = ['FunctionDeclaration', 'ClassDeclaration', 'TSDeclareFunction'].includes(declaration.type)
+  return isFunctionOrClass ? { why: 'a function makes the inventory' } : { found: declaration as Expression }
 }
 
 /** Removes `defineInventory(…)`, `as const` and `satisfies` around an expression, as they do not change its value. */
@@ -48,16 +48,16 @@ export function constantOf({ program }: File, name: string): Constant | undefine
     const isExported = statement.type === 'ExportNamedDeclaration'
     const declaration = isExported ? statement.declaration : statement
     if (declaration?.type !== 'VariableDeclaration' || declaration.kind !== 'const') continue
-    const found = declaration.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)
-    if (found?.init) return { value: found.init, isExported }
+    const declarator = declaration.declarations.find(({ id }) => id.type === 'Identifier' && id.name === name)
+    if (declarator?.init) return { value: declarator.init, isExported }
   }
   return undefined
 }
 
-export type Member = ObjectExpression['properties'][number]
+export type ObjectMember = ObjectExpression['properties'][number]
 
 /** Returns undefined for a computed key. */
-export function keyOf({ key, computed }: Exclude<Member, { type: 'SpreadElement' }>): string | undefined {
+export function propertyKey({ key, computed }: Exclude<ObjectMember, { type: 'SpreadElement' }>): string | undefined {
   if (key.type === 'StringLiteral' || key.type === 'NumericLiteral') return String(key.value)
   return key.type === 'Identifier' && !computed ? key.name : undefined
 }

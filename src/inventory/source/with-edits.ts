@@ -11,13 +11,13 @@ export function withEdits(raw: unknown, edits: readonly InventoryEdit[], removed
     const keys = [...path]
     const last = keys.pop()
     if (last === undefined) continue
-    let at = inventory as unknown as Values
+    let parent = inventory as unknown as Values
     for (const [index, key] of keys.entries()) {
-      at[key] ??= typeof (keys[index + 1] ?? last) === 'number' ? [] : {}
-      at = at[key] as Values
+      parent[key] ??= typeof (keys[index + 1] ?? last) === 'number' ? [] : {}
+      parent = parent[key] as Values
     }
-    if (to === undefined) delete at[last]
-    else at[last] = to
+    if (to === undefined) delete parent[last]
+    else parent[last] = to
   }
   return inventory
 }

@@ -1,19 +1,22 @@
 import { randomUUID } from 'node:crypto'
 
 import { differingPaths } from '../differing-paths.ts'
-import { lookUp } from '../mistakes/describe.ts'
+import { isJsonFile } from '../loading/json.ts'
+import { valueAtPath } from '../mistakes/describe.ts'
 import { editInventory, type Edited } from './edit.ts'
-import { sourceText } from './print.ts'
+import { typeScriptText } from './print.ts'
 import { removeFromSource } from './remove.ts'
 
 /**
  * Edits the source of an inventory with the values `from`, so that it has the values `to`. It inserts only literals.
  */
 export function withValues(file: string, source: string, from: unknown, to: unknown): Edited {
-  if (file.endsWith('.json')) return { kind: 'edited', text: `${JSON.stringify(to, undefined, 2)}\n` }
+  if (isJsonFile(file)) return { kind: 'edited', text: `${JSON.stringify(to, undefined, 2)}\n` }
   return differingPaths(from, to).reduce<Edited>(
     (last, path) =>
-      last.kind === 'edited' ? withValue(last.text, path, lookUp(path, from).value, lookUp(path, to).value) : last,
+      last.kind === 'edited'
+        ? withValue(last.text, path, valueAtPath(path, from).value, valueAtPath(path, to).value)
+        : last,
     { kind: 'edited', text: source },
   )
 }
@@ -29,7 +32,7 @@ function withValue(source: string, path: string[], from: unknown, to: unknown): 
   const marked = editInventory(source, [{ path, ...(from !== undefined && { from }), to: mark }])
   if (marked.kind === 'computed') return marked
   const text = marked.text.replace(new RegExp(`^([ \\t]*)(.*).${mark}.`, 'm'), (_, indent: string, before: string) => {
-    return indent + before + sourceText(to, indent).replaceAll('\n', source.includes('\r\n') ? '\r\n' : '\n')
+    return indent + before + typeScriptText(to, indent).replaceAll('\n', source.includes('\r\n') ? '\r\n' : '\n')
   })
   return { kind: 'edited', text }
 }

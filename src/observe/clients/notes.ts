@@ -4,28 +4,31 @@ import * as z from 'zod'
 
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { parseJson, values } from '../parse/values.ts'
+import { parseJson, hostValueSchemas } from '../parse/values.ts'
 
 /** What commands have noted about clients. The hosts keep it, so that every controller finds it. */
 export interface ClientNotes {
   /**
-   * The member's connections at each pause of an operation. Linux does not record when a connection was opened, so only
-   * this shows its age. `operation` is the time at which the operation began.
+   * An operation that changes the CA, certificates or endpoints pauses so that the user can update the clients. These
+   * are the IDs of the member's connections at each pause. Linux does not record when a connection was opened, so only
+   * this shows whether one is older than the pause. `operation` is the time at which the operation began.
    */
   pauses: { operation: string; change: 'ca' | 'certificate' | 'endpoints'; connections: string[] }[]
-  /** The clients that a command has cut off. */
+  /** The clients that have lost their connection through one of our commands, and when. */
   lost: { address: string; at: string }[]
 }
 
 const schema = z.object({
-  pauses: values.list(
+  pauses: hostValueSchemas.list(
     z.object({
-      operation: values.time,
+      operation: hostValueSchemas.time,
       change: z.enum(['ca', 'certificate', 'endpoints']),
       connections: z.array(z.string().max(120)),
     }),
   ),
-  lost: values.list(z.object({ address: z.string().refine((text) => isIP(text) !== 0), at: values.time })),
+  lost: hostValueSchemas.list(
+    z.object({ address: z.string().refine((text) => isIP(text) !== 0), at: hostValueSchemas.time }),
+  ),
 })
 
 export function notesPath(cluster: Cluster): string {

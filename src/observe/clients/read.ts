@@ -15,7 +15,8 @@ import { clientPorts, parseClients, type ClientReading } from './parse.ts'
 export async function readClients(context: Context, sockets: Sockets = 'always'): Promise<ClientReading> {
   const first = await readOnce(context, sockets)
   if (first.connections.length + first.rejections.length === 0) return first
-  // The hosts are not read at the same instant, so only a second reading tells a container from our own etcdctl.
+  // The hosts are not read at the same instant, so a brief connection of our own etcdctl can appear as unlisted. Read
+  // again: only the connection of a container is unlisted both times.
   const reading = first.connections.some(({ isUnlisted }) => isUnlisted) ? await readOnce(context, sockets) : first
   const lasting = new Set(first.connections.filter(({ isUnlisted }) => isUnlisted).map(({ id }) => id))
   const connections = reading.connections.filter(({ id, isUnlisted }) => isUnlisted !== true || lasting.has(id))
@@ -52,6 +53,6 @@ const script = shellFile(import.meta.url, './read-clients.sh')
 /** Three attempts of gRPC, which waits up to 144 s for the next one. */
 const lookBackS = 450
 
-function logsRejections({ settings }: Node): boolean {
+export function logsRejections({ settings }: Node): boolean {
   return !['error', 'panic', 'fatal'].includes(settings['log-level'] ?? '')
 }

@@ -3,7 +3,7 @@ import { addressIn } from './address.ts'
 export type RejectionReason = keyof typeof reasons
 
 /** A TLS handshake that has failed at a member. */
-export interface Rejection {
+export interface HandshakeRejection {
   address: string
   reason: RejectionReason
   /** False if the line may be about the peer port: older releases log the same words for both. */
@@ -13,18 +13,29 @@ export interface Rejection {
 }
 
 /**
- * Parses a line of etcd's log: JSON, the format `console`, or the plain text of 3.3 and 3.4, also after the prefix of
- * the journal. Returns undefined for a connection that ended without a word, as those of TCP health checks do.
+ * Finds a failed TLS handshake in a line of etcd's log: JSON, the format `console`, or the plain text of 3.3 and 3.4,
+ * with or without the prefix of the journal. Returns undefined for other lines, and for a connection that was closed
+ * without any data, as those of TCP health checks are.
  */
-export function rejectionIn(line: string): Rejection | undefined {
-  const { place = '', error = '', side } = formats.map((format) => format.exec(line)?.groups).find(Boolean) ?? {}
-  const address = addressIn(place)
+export function rejectionIn(line: string): HandshakeRejection | undefined {
+  const {
+    place: remoteAddress = '',
+    error = '',
+    side: clientPortMark,
+  } = formats.map((format) => format.exec(line)?.groups).find(Boolean) ?? {}
+  const address = addressIn(remoteAddress)
   const reason = rejectionReasons.find((each) => reasons[each].error.test(error))
   if (address === undefined || reason === undefined) return undefined
+  // Accept only a plain DNS name. The lookahead demands a letter, which excludes IPv4 addresses.
   const serverName = /(?:"server-name": ?|, ServerName )"((?=[\d.-]*[a-z])[a-z\d.-]{1,253})"/i
     .exec(line)?.[1]
     ?.toLowerCase()
-  return { address, reason, isAtClientPort: side !== undefined, ...(serverName !== undefined && { serverName }) }
+  return {
+    address,
+    reason,
+    isAtClientPort: clientPortMark !== undefined,
+    ...(serverName !== undefined && { serverName }),
+  }
 }
 
 /** `why` continues a sentence about the client. Health checks and port scans can cause the reasons with `mayBeProbe`. */
@@ -33,7 +44,10 @@ export function explainRejection(reason: RejectionReason): { why: string; fix: s
   return { why, fix, mayBeProbe }
 }
 
-/** No quote may precede the message, and quotes in values are escaped, so no key or server name can imitate a line. */
+/**
+ * The three formats of the log line. A client must not be able to imitate one with a key or a server name. Those are
+ * logged in quotes, with their own quotes escaped, so each pattern allows no quote before its fixed beginning.
+ */
 const formats = [
   /^[^"]*\{"level":"\w+",(?:"(?:ts|caller|logger)":"[^"]*",)*"msg":"rejected connection(?<side> on client endpoint)?","remote-addr":"(?<place>[^"]+)".*?,"error":"(?<error>[^"]*)/,
   /^[^"]*\trejected connection(?<side> on client endpoint)?\t\{"remote-addr": "(?<place>[^"]+)".*?, "error": "(?<error>[^"]*)/,

@@ -4,22 +4,22 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The data that `down` has renamed last, grouped by hosts with the same directories. */
 export function setAsideAt(cluster: Cluster, observed: ObservedState): { hosts: NodeName[]; folders: string[] }[] {
-  const places = reachedHosts(observed).flatMap(([host, on]) => {
-    const folders = archivedDataOf(clusterOn(cluster, host), on)
+  const archives = reachedHosts(observed).flatMap(([host, hostState]) => {
+    const folders = archivedDataOf(clusterOn(cluster, host), hostState)
     return folders.length === 0 ? [] : [{ host, folders }]
   })
-  const alike = Map.groupBy(places, ({ folders }) => folders.join('\n'))
-  return [...alike.values()].flatMap((same) => {
+  const byDirectories = Map.groupBy(archives, ({ folders }) => folders.join('\n'))
+  return [...byDirectories.values()].flatMap((same) => {
     const [first] = same
     return first === undefined ? [] : [{ hosts: same.map(({ host }) => host), folders: first.folders }]
   })
 }
 
 /** The newest renamed data directories of one host. */
-export function archivedDataOf({ paths }: HostCluster, on: ReachedHost): string[] {
+export function archivedDataOf({ paths }: HostCluster, hostState: ReachedHost): string[] {
   const newest = [
-    { folder: paths.data, name: newestOf(on.dataEntries) },
-    ...(paths.wal === undefined ? [] : [{ folder: paths.wal, name: newestOf(on.walEntries) }]),
+    { folder: paths.data, name: newestOf(hostState.dataEntries) },
+    ...(paths.wal === undefined ? [] : [{ folder: paths.wal, name: newestOf(hostState.walEntries) }]),
   ]
   return newest.flatMap(({ folder, name }) => (name === undefined ? [] : [`${folder}/${name}`]))
 }

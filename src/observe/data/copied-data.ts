@@ -16,8 +16,8 @@ export function copiedFrom(cluster: Cluster, name: NodeName, observed: ObservedS
   const member = memberList(observed)?.find((each) => each.id === id)
   const owner = member && cluster.nodes.find((other) => isAt(cluster, other, member))?.name
   if (owner === undefined || owner === name) return undefined
-  const theirs = reached(observed, owner)
-  const idOfOwner = theirs?.etcd?.status?.memberId ?? theirs?.logIds?.memberId
+  const ownerHost = reached(observed, owner)
+  const idOfOwner = ownerHost?.etcd?.status?.memberId ?? ownerHost?.logIds?.memberId
   // If the owner's host has other data, the addresses in the inventory differ from those in etcd, and nothing was
   // copied.
   return idOfOwner === undefined || idOfOwner === id ? owner : undefined

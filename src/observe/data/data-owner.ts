@@ -7,7 +7,10 @@ import { databaseFile } from './stored-database.ts'
 export interface DataOwner {
   user: string
   group: string
-  /** The member runs as this account, or its unit does: then the inventory was changed, not the host. */
+  /**
+   * The member is running, or its unit names this account. The data then has the owner that the member was set up
+   * with, so the mismatch comes from an edit of the account in the inventory, and the data needs no repair.
+   */
   isInUse: boolean
 }
 
@@ -15,22 +18,25 @@ export interface DataOwner {
  * Returns who owns the member's data, if it is not the account of the inventory. On a reinstalled host the old disk has
  * IDs that no account or another one has, and a copy of the data may belong to root.
  */
-export function otherDataOwner(cluster: HostCluster, on: ReachedHost): DataOwner | undefined {
+export function otherDataOwner(cluster: HostCluster, hostState: ReachedHost): DataOwner | undefined {
   const { service, paths } = cluster
-  const data = on.files.get(`${paths.data}/member`)
+  const data = hostState.files.get(`${paths.data}/member`)
   if (data === undefined) return undefined
-  if (data.owner === service.user && data.group === service.group) return otherDatabaseOwner(cluster, on)
+  if (data.owner === service.user && data.group === service.group) return otherDatabaseOwner(cluster, hostState)
   const unit =
-    ownershipOf(cluster, on, 'unit').kind === 'ours' ? (on.files.get(layoutOf(cluster).unit)?.text ?? '') : ''
+    ownershipOf(cluster, hostState, 'unit').kind === 'ours'
+      ? (hostState.files.get(layoutOf(cluster).unit)?.text ?? '')
+      : ''
   const [user, group] = ['User', 'Group'].map((key) => new RegExp(`^${key}=(.+)$`, 'm').exec(unit)?.[1])
   const isOfUnit = data.owner === user && data.group === group
-  return { user: data.owner, group: data.group, isInUse: on.process !== undefined || isOfUnit }
+  return { user: data.owner, group: data.group, isInUse: hostState.process !== undefined || isOfUnit }
 }
 
 /** `etcdutl defrag` replaces the file, so it then belongs to root, and the member cannot start. */
-function otherDatabaseOwner(cluster: HostCluster, on: ReachedHost): DataOwner | undefined {
-  const file = on.files.get(databaseFile(cluster))
-  const isUsable = on.found !== undefined || on.etcd?.status !== undefined
-  if (file === undefined || file.owner === cluster.service.user || isUsable) return undefined
+function otherDatabaseOwner(cluster: HostCluster, hostState: ReachedHost): DataOwner | undefined {
+  const file = hostState.files.get(databaseFile(cluster))
+  // The owner is no obstacle if the member answers, or if another tool has set it up and still runs it (`found`).
+  const isMemberWorking = hostState.found !== undefined || hostState.etcd?.status !== undefined
+  if (file === undefined || file.owner === cluster.service.user || isMemberWorking) return undefined
   return { user: file.owner, group: file.group, isInUse: false }
 }

@@ -10,7 +10,9 @@ const blockBytes = 4096
 /** A reader that needs only a few pages often needs their neighbours next. */
 const fewBlocks = 8
 
-/** The parts of a remote file that have been fetched, and those that a reader has asked for in vain. */
+/**
+ * The parts of a remote file that have been fetched, and those that a reader has asked for but that are still missing.
+ */
 export class FetchedBytes {
   /** The last block of the file may be short, and those behind it are empty. */
   readonly #blocks = new Map<number, Uint8Array>()

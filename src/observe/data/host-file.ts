@@ -6,7 +6,7 @@ import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import { bytesOf } from '#etcd/snapshot/file-bytes.ts'
-import { glanceAt } from '#etcd/snapshot/snapshot-file.ts'
+import { withSnapshotFileSync } from '#etcd/snapshot/snapshot-file.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { ObserveContext } from '../hosts.ts'
@@ -18,7 +18,10 @@ export interface HostFile {
   host: NodeName
   path: string
   sizeBytes: number
-  /** Identifies the database of a member after its directory was renamed. */
+  /**
+   * Data is set aside by renaming its directory `member` to `member.DATE`. The inode identifies the database
+   * afterwards.
+   */
   inode?: string
 }
 
@@ -33,13 +36,20 @@ export async function findFile(
   const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs: 30_000 })
   if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
   if (result.stdout === '') return undefined
-  const found = parseFound(result.stdout, path, data)
-  if (found !== undefined) return { host, ...found }
+  const file = parseHostFile(result.stdout, path, data)
+  if (file !== undefined) return { host, ...file }
   throw new DeployError({ ...scriptFailure(host, what, result), answered: result.stdout.slice(0, 200) })
 }
 
-/** The path goes into the operation record, so it must be the known one, or that of a renamed database in `data`. */
-export function parseFound(output: string, known: string, data: string): Omit<Required<HostFile>, 'host'> | undefined {
+/**
+ * Parses `INODE SIZE PATH`, the output of find-file.sh. The path is stored for resuming the command, and a host could
+ * forge it. So it must be the `known` one, or that of a renamed database in the directory `data`.
+ */
+export function parseHostFile(
+  output: string,
+  known: string,
+  data: string,
+): Omit<Required<HostFile>, 'host'> | undefined {
   const [, inode, size, path = ''] = /^(\d{1,20}) (\d{1,15}) (.*)\n?$/.exec(output) ?? []
   const isRenamed = path.startsWith(data) && /^\/member\.\d[\w.-]{0,60}\/snap\/db$/.test(path.slice(data.length))
   return inode !== undefined && (path === known || isRenamed) ? { path, sizeBytes: Number(size), inode } : undefined
@@ -50,22 +60,27 @@ export function databaseOf(cluster: Cluster, name: NodeName): string {
 }
 
 /** The databases that the members of these hosts have now. */
-export async function databasesOn(context: ObserveContext, hosts: readonly NodeName[]): Promise<HostFile[]> {
-  const found = hosts.map((host) => findFile(context, { host, path: databaseOf(context.cluster, host) }))
-  return (await Promise.all(found)).filter((file) => file !== undefined)
+export async function readDatabasesOn(context: ObserveContext, hosts: readonly NodeName[]): Promise<HostFile[]> {
+  const lookups = hosts.map((host) => findFile(context, { host, path: databaseOf(context.cluster, host) }))
+  return (await Promise.all(lookups)).filter((file) => file !== undefined)
 }
 
 /** A database on the controller or on a host. */
-export type Place = { file: string } | HostFile
+export type DatabaseLocation = { file: string } | HostFile
 
+/**
+ * Runs `reader` on a bbolt database. Of a file on a host, only the pages that it reads are fetched, up to `maxBytes`.
+ */
 export async function readPages<T>(
   context: ObserveContext,
-  place: Place,
+  location: DatabaseLocation,
   reader: PageReader<T>,
   limit: { maxBytes?: number } = {},
 ): Promise<T> {
-  if ('host' in place) return readOnHost(context, { ...place, ...limit }, reader)
-  return glanceAt(place.file, ({ descriptor }) => reader(bytesOf(descriptor), fstatSync(descriptor).size))
+  if ('host' in location) return readOnHost(context, { ...location, ...limit }, reader)
+  return withSnapshotFileSync(location.file, ({ descriptor }) =>
+    reader(bytesOf(descriptor), fstatSync(descriptor).size),
+  )
 }
 
 const find = shellFile(import.meta.url, './find-file.sh')

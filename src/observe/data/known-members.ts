@@ -1,4 +1,5 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { storedMembersCurrentSince } from '#etcd/releases/changes.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ObserveContext } from '../hosts.ts'
@@ -7,6 +8,7 @@ import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ObservedState } from '../state.ts'
 import { storedMemberList } from './stored-member-list.ts'
 
+/** An entry of etcd's member list, with the node of the inventory to which it belongs. */
 export interface KnownMember extends MemberEntry {
   /** Undefined if the inventory lacks it. */
   node: NodeName | undefined
@@ -23,22 +25,24 @@ export async function membersWithoutQuorum(
   observed: ObservedState,
 ): Promise<KnownMember[] | undefined> {
   const { cluster } = context
-  if (reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
+  if (reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))) return undefined
   const listed = memberList(observed)
   const members = withNodes(cluster, listed ?? (await storedMemberList(context, observed)), observed)
-  // Older releases work with another copy of the list. Their databases can have members that were removed long ago.
-  const isCurrent = listed !== undefined || atLeast(cluster.version, '3.5.26')
+  // The database of an older etcd can list members that were removed long ago. Such a list is returned only if it shows
+  // a voter that has never started.
+  const isCurrent = listed !== undefined || atLeast(cluster.version, storedMembersCurrentSince)
   return members.length > 0 && (isCurrent || unstartedVoters(members).length > 0) ? members : undefined
 }
 
+/** The members that count for the quorum although they have never run. */
 export function unstartedVoters(members: readonly KnownMember[] = []): KnownMember[] {
   return members.filter(({ hasNeverStarted, isLearner }) => hasNeverStarted && !isLearner)
 }
 
 function withNodes(cluster: Cluster, members: readonly MemberEntry[], observed: ObservedState): KnownMember[] {
   const idOn = (host: NodeName): string => {
-    const on = reached(observed, host)
-    return on?.etcd?.status?.memberId ?? on?.logIds?.memberId ?? ''
+    const hostState = reached(observed, host)
+    return hostState?.etcd?.status?.memberId ?? hostState?.logIds?.memberId ?? ''
   }
   const ids = new Map(cluster.nodes.map(({ name }) => [name, idOn(name)]))
   return matchMembers(cluster, members, ids).map((match) => {

@@ -6,10 +6,13 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The one rule for whether a host has lost the data of its member. */
 export function lacksData(cluster: HostCluster, host: ReachedHost): boolean {
-  return !belongsToOtherTool(host) && !hasWholeMember(cluster, host) && !runsOnDeletedData(cluster, host)
+  return !belongsToOtherTool(host) && !hasCompleteData(cluster, host) && !runsOnDeletedData(cluster, host)
 }
 
-/** Until its conversion, the data lies as the previous tool has left it. In a container, even its path is another. */
+/**
+ * Whether the member runs as another tool has set it up (`found`), or was just given back to that tool (`isReturned`).
+ * Its data is then where that tool put it, not at our paths. In a container, even the path differs.
+ */
 function belongsToOtherTool(host: ReachedHost): boolean {
   return host.found !== undefined || host.isReturned === true
 }
@@ -18,12 +21,13 @@ function belongsToOtherTool(host: ReachedHost): boolean {
  * Whether the host has all data that etcd needs to start: database and log, also if the WAL has its own disk. Without
  * log files, etcd would start as an empty member.
  */
-export function hasWholeMember(cluster: HostCluster, host: ReachedHost): boolean {
+export function hasCompleteData(cluster: HostCluster, host: ReachedHost): boolean {
   const { data, wal } = cluster.paths
   const hasWal = wal === undefined ? host.files.has(`${data}/member/wal`) : host.walEntries.includes('member')
   return host.files.has(`${data}/member/snap`) && hasWal && host.hasNoLog !== true
 }
 
+/** Whether the host has any data of a member, even incomplete. `walEntries` lists a separate WAL directory. */
 export function hasMemberData(cluster: HostCluster, host: ReachedHost): boolean {
   return host.files.has(`${cluster.paths.data}/member`) || host.walEntries.includes('member')
 }
@@ -32,19 +36,21 @@ export function hasMemberData(cluster: HostCluster, host: ReachedHost): boolean 
  * Whether the member serves from files that were deleted, for example by a purge of the distribution's etcd package.
  * The kernel keeps them until the process ends, so a stop or restart loses the data.
  */
-export function runsOnDeletedData(cluster: HostCluster, on: ReachedHost): boolean {
-  if (on.process === undefined) return false
-  const { dataIsDeleted, environment } = on.process
+export function runsOnDeletedData(cluster: HostCluster, hostState: ReachedHost): boolean {
+  if (hostState.process === undefined) return false
+  const { dataIsDeleted, environment } = hostState.process
   if (dataIsDeleted === true) return true
-  if (belongsToOtherTool(on)) return false
-  const [data, log] = [environment['ETCD_DATA_DIR'], environment['ETCD_WAL_DIR']]
+  if (belongsToOtherTool(hostState)) return false
+  const data = environment['ETCD_DATA_DIR']
+  const log = environment['ETCD_WAL_DIR']
+  // A healthy member that was started with our directories must have had its files there, so missing ones were deleted.
   const hasOurPaths = data === cluster.paths.data && log === walDirOf(cluster)
-  return hasOurPaths && isHealthy(on) && !hasWholeMember(cluster, on)
+  return hasOurPaths && isHealthy(hostState) && !hasCompleteData(cluster, hostState)
 }
 
 /** The nodes whose hosts answer and have the database of a member. */
 export function survivorsOf(cluster: Cluster, observed: ObservedState): NodeName[] {
-  return reachedHosts(observed).flatMap(([name, on]) =>
-    on.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
+  return reachedHosts(observed).flatMap(([name, hostState]) =>
+    hostState.files.has(`${clusterOn(cluster, name).paths.data}/member/snap`) ? [name] : [],
   )
 }

@@ -6,6 +6,7 @@ import { BrokenDatabase, NotFetched, type ReadBytes } from '#etcd/snapshot/bbolt
 import type { ObserveContext } from '../hosts.ts'
 import { FetchedBytes, totalBytes, type Range } from './fetched-bytes.ts'
 
+/** A function that extracts something from etcd's bbolt database. It gets all bytes of the file through `read`. */
 export type PageReader<T> = (read: ReadBytes, sizeBytes: number) => T
 
 interface Limits {
@@ -14,7 +15,10 @@ interface Limits {
   maxBytes?: number
 }
 
-/** Reads some buckets of a file that does not change, and leaves it on its host. Throws `BrokenDatabase`. */
+/**
+ * Runs `reader` on a database on a host, and fetches only the pages that it needs. The file must not change meanwhile.
+ * Throws `BrokenDatabase`.
+ */
 export function readOnHost<T>(
   { connections, signal }: Pick<ObserveContext, 'connections' | 'signal'>,
   { host, path, timeoutMs = 60_000, ...limits }: Limits & { host: string; path: string; timeoutMs?: number },
@@ -25,10 +29,10 @@ export function readOnHost<T>(
     const numbers = ranges.flatMap(({ position, length }) => [String(position), String(length)])
     const script = { text: readRanges, args: [path, ...numbers] }
     const chunks: Buffer[] = []
-    let leftBytes = totalBytes(ranges)
-    // The pages have keys and hashes of passwords, so they pass beside sudo, which may record all other output.
+    let remainingBytes = totalBytes(ranges)
+    // The pages have keys and hashes of passwords, so they bypass the output of sudo, which may be recorded.
     const stdoutTo = (chunk: Uint8Array): void => {
-      if ((leftBytes -= chunk.length) < 0) throw new BrokenDatabase('its host has sent too many bytes')
+      if ((remainingBytes -= chunk.length) < 0) throw new BrokenDatabase('its host has sent too many bytes')
       chunks.push(Buffer.from(chunk))
     }
     const result = await runScript(hostOf(connections, host), script, { what, signal, timeoutMs, stdoutTo })
@@ -39,6 +43,7 @@ export function readOnHost<T>(
 
 const readRanges = shellFile(import.meta.url, './read-ranges.sh')
 
+/** Returns undefined if the database is damaged or its host fails. An interruption or a bug still throws. */
 export function unlessFailing<T>(
   { signal }: Pick<ObserveContext, 'signal'>,
   reading: Promise<T>,
@@ -59,7 +64,7 @@ export async function readInParts<T>(
   fetch: (ranges: readonly Range[]) => Promise<Uint8Array>,
 ): Promise<T> {
   const bytes = new FetchedBytes()
-  let leftBytes = maxBytes
+  let remainingBytes = maxBytes
   for (let round = 0; round < maxRounds; round++) {
     try {
       return reader(bytes.read, sizeBytes)
@@ -67,7 +72,7 @@ export async function readInParts<T>(
       if (!(error instanceof NotFetched)) throw error
     }
     const ranges = bytes.takeMissing()
-    if ((leftBytes -= totalBytes(ranges)) < 0) break
+    if ((remainingBytes -= totalBytes(ranges)) < 0) break
     bytes.add(ranges, await fetch(ranges))
   }
   throw new BrokenDatabase('too many of its pages are needed')

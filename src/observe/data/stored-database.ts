@@ -23,7 +23,7 @@ export function readStoredBytes(stdout: string): number | undefined {
 }
 
 /** The quota of the running member, or the one with which it would start. */
-export function quotaNow(cluster: Cluster, { process, files }: ReachedHost): number | undefined {
+export function currentQuota(cluster: Cluster, { process, files }: ReachedHost): number | undefined {
   const text = files.get(layoutOf(cluster).env)?.text
   const environment = process?.environment ?? (text === undefined ? undefined : envValues(text))
   return environment === undefined ? undefined : quotaOf(environment['ETCD_QUOTA_BACKEND_BYTES'])
@@ -37,7 +37,9 @@ export function isStopped({ process, unit, storedBytes }: ReachedHost): boolean 
 
 /** The size that the data needs according to the healthy members. Undefined if there are none. */
 export function neededBytes(observed: ObservedState): number | undefined {
-  const sizes = reachedHosts(observed).flatMap(([, on]) => (isHealthy(on) ? (on.etcd?.status?.dbSizeBytes ?? []) : []))
+  const sizes = reachedHosts(observed).flatMap(([, hostState]) =>
+    isHealthy(hostState) ? (hostState.etcd?.status?.dbSizeBytes ?? []) : [],
+  )
   return sizes.length === 0 ? undefined : Math.min(...sizes)
 }
 
@@ -46,18 +48,24 @@ export function neededBytes(observed: ObservedState): number | undefined {
  * repeats all writes that it has missed, also those that have filled the others before their space was reclaimed.
  */
 export function wouldRaiseAlarm(cluster: Cluster, name: NodeName, observed: ObservedState): boolean {
-  const on = reached(observed, name)
-  if (on === undefined || !isStopped(on) || activeAlarms(observed).length > 0) return false
-  const [size, quota] = [on.storedBytes ?? 0, quotaNow(cluster, on) ?? Infinity]
+  const hostState = reached(observed, name)
+  if (hostState === undefined || !isStopped(hostState) || activeAlarms(observed).length > 0) return false
+  const size = hostState.storedBytes ?? 0
+  const quota = currentQuota(cluster, hostState) ?? Infinity
   if (quota === Infinity) return false
   const needed =
     neededBytes(observed) ?? Math.min(...reachedHosts(observed).map(([, each]) => each.storedBytes ?? Infinity))
+  // Its file is at the quota, and notably larger than the data needs.
   if (isAtQuota(size, quota) && size - needed >= notableBytes(quota) / 2) return true
-  const writtenS = ageS(on, databaseFile(clusterOn(cluster, name))) ?? 0
-  return reachedHosts(observed).some(([, each]) => (ageS(each, reclaimedMark(cluster)) ?? Infinity) < writtenS)
+  // Otherwise it is at risk if the others have reclaimed space since its database was last written.
+  const databaseAgeS = ageS(hostState, databaseFile(clusterOn(cluster, name))) ?? 0
+  return reachedHosts(observed).some(([, each]) => (ageS(each, reclaimedMark(cluster)) ?? Infinity) < databaseAgeS)
 }
 
-/** Ages can be compared between hosts whose clocks differ. A time in the future tells nothing. */
+/**
+ * Returns the age of a file, because ages can be compared between hosts whose clocks differ. Returns undefined if the
+ * file is missing, or its time is in the future.
+ */
 function ageS({ files, clock }: ReachedHost, path: string): number | undefined {
   const file = files.get(path)
   const age = file && clock.hostMs / 1000 - file.modifiedS

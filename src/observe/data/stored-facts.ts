@@ -1,7 +1,7 @@
 import type { ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
 import { readMeta } from '#etcd/snapshot/bbolt-meta.ts'
-import { Database } from '#etcd/snapshot/bbolt.ts'
-import { bucketsOf, compactedRevision, shortText } from '#etcd/snapshot/snapshot-contents.ts'
+import { BboltDatabase } from '#etcd/snapshot/bbolt.ts'
+import { bucketsOf, compactedRevision, versionInElement } from '#etcd/snapshot/snapshot-contents.ts'
 import type { ObserveContext } from '../hosts.ts'
 import type { HostFile } from './host-file.ts'
 import { readOnHost } from './read-pages.ts'
@@ -21,14 +21,14 @@ export function readFacts(context: ObserveContext, file: HostFile): Promise<Stor
 
 export function factsOf(read: ReadBytes, sizeBytes: number): StoredFacts {
   const meta = readMeta(read, sizeBytes)
-  const database = new Database(read, meta)
+  const database = new BboltDatabase(read, meta)
   let clusterVersion: string | null = null
   let authEnabled = false
   for (const { name, bucket } of bucketsOf(database).filter((each) => ['auth', 'cluster'].includes(each.name)))
     database.each(bucket, (element) => {
       const key = `${name}/${element.key.toString()}`
       if (key === 'auth/authEnabled') element.value((piece) => (authEnabled = piece[0] === 1))
-      if (key === 'cluster/clusterVersion') clusterVersion = shortText(element)
+      if (key === 'cluster/clusterVersion') clusterVersion = versionInElement(element)
     })
   const totalSizeBytes = meta.pages * meta.pageSize
   return { totalSizeBytes, clusterVersion, authEnabled, compacted: compactedRevision(read, sizeBytes) }

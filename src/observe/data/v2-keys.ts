@@ -8,19 +8,22 @@ import { isHealthy } from '../members.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '../state.ts'
 
 /**
- * Returns the first top-level keys of the v2 API, preferably from healthy members that serve this API. It also works
- * without quorum, and for stopped members.
+ * Keys of etcd's old v2 API are in no snapshot, so commands warn about them. Returns the first few top-level ones. It
+ * prefers the answers of healthy members that serve this API to keys that were found in a member's files, which also
+ * works without quorum and for stopped members.
  */
 export function v2KeysOf(observed: ObservedState): string[] {
   // Skip members that emulate the v2 API, because they store its keys as normal v3 keys.
-  const all = reachedHosts(observed).flatMap(([, on]) => (on.process?.environment[emulation] ? [] : [on]))
-  const healthy = all.filter((on) => isHealthy(on))
+  const all = reachedHosts(observed).flatMap(([, hostState]) =>
+    hostState.process?.environment[emulation] ? [] : [hostState],
+  )
+  const healthy = all.filter((hostState) => isHealthy(hostState))
   const current = healthy.length > 0 ? healthy : all
   const serving = current.filter(({ v2 }) => v2?.isServed === true)
   return [...new Set((serving.length > 0 ? serving : current).flatMap(({ v2 }) => v2?.keys ?? []))].toSorted()
 }
 
-/** The same words for every command. Undefined if there are no keys. */
+/** The warning about these keys, in the same words for every command. Undefined if there are no keys. */
 export function v2Sentence(keys: readonly string[]): string | undefined {
   if (keys.length === 0) return undefined
   return `the cluster has keys of the v2 API (${v2KeysText(keys)}): they are in no snapshot or backup, so a restore or recover loses them`
@@ -48,7 +51,7 @@ export function readV2Keys(stdout: string): ReachedHost['v2'] {
   return { keys: lines.flatMap(([, , key]) => key ?? []), isServed: lines.some(([, source]) => source === 'served') }
 }
 
-/** The directory with the files of the log, also if it is in the data directory. */
+/** The directory with the files of the write-ahead log, in which the keys of a stopped member are searched. */
 export function logDirOf(cluster: HostCluster): string {
   return walDirOf(cluster) ?? `${cluster.paths.data}/member/wal`
 }

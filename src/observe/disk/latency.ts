@@ -16,18 +16,19 @@ export function slowOperations(disk: DiskHistograms): DiskOperation[] {
  */
 function isSlow(histogram: Histogram, limitMs: number): boolean {
   const fast = histogram.buckets.findLast(([edgeMs]) => edgeMs <= limitMs)?.[1] ?? 0
-  const isStalled = histogram.sumMs > 1000 * countOf(histogram)
-  return (p99Ms(histogram) ?? 0) > limitMs && (countOf(histogram) - fast >= 5 || isStalled)
+  // The average operation takes more than a second.
+  const isStalled = histogram.sumMs > 1000 * histogramCount(histogram)
+  return (p99Ms(histogram) ?? 0) > limitMs && (histogramCount(histogram) - fast >= 5 || isStalled)
 }
 
-export function countOf({ buckets }: Histogram): number {
+export function histogramCount({ buckets }: Histogram): number {
   return buckets.at(-1)?.[1] ?? 0
 }
 
 /** Interpolates within a bucket like `histogram_quantile` of Prometheus, so that both show the same value. */
 export function p99Ms(histogram: Histogram): number | undefined {
   const { buckets } = histogram
-  const rank = 0.99 * countOf(histogram)
+  const rank = 0.99 * histogramCount(histogram)
   if (rank === 0) return undefined
   const index = buckets.findIndex(([, count]) => count >= rank)
   const [fromMs, below] = buckets[index - 1] ?? [0, 0]
@@ -37,12 +38,12 @@ export function p99Ms(histogram: Histogram): number | undefined {
 
 /** The samples between two readings of the same process. */
 export function between(first: DiskHistograms, second: DiskHistograms): DiskHistograms {
-  const of = (operation: DiskOperation): Histogram => ({
+  const difference = (operation: DiskOperation): Histogram => ({
     buckets: second[operation].buckets.map(([edgeMs, count], index) => [
       edgeMs,
       count - (first[operation].buckets[index]?.[1] ?? 0),
     ]),
     sumMs: second[operation].sumMs - first[operation].sumMs,
   })
-  return { fsync: of('fsync'), commit: of('commit') }
+  return { fsync: difference('fsync'), commit: difference('commit') }
 }

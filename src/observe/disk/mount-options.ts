@@ -3,12 +3,12 @@ import type { ReachedHost } from '../state.ts'
 /** Returns whether the path's file system is mounted read-only or forbids running programs, and else undefined. */
 export function restrictionOf(
   written: string,
-  on: Pick<ReachedHost, 'mounts' | 'restricted' | 'links'>,
+  hostState: Pick<ReachedHost, 'mounts' | 'restricted' | 'links'>,
 ): 'ro' | 'noexec' | undefined {
-  const path = realPath(written, on)
-  const below = on.mounts.filter((mount) => mount === '/' || path === mount || path.startsWith(`${mount}/`))
+  const path = realPath(written, hostState)
+  const below = hostState.mounts.filter((mount) => mount === '/' || path === mount || path.startsWith(`${mount}/`))
   const mount = below.reduce((longest, each) => (each.length >= longest.length ? each : longest), '')
-  return on.restricted?.get(mount)
+  return hostState.restricted?.get(mount)
 }
 
 /** Follows the links that distributions have in place of standard directories. */

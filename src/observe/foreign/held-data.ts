@@ -6,12 +6,12 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { OtherEtcd, ReachedHost } from '../state.ts'
 
 /** Members that still run as another tool has set them up. Only `adopt` may change them. */
-export function checkConverted(cluster: Cluster, name: NodeName, on: ReachedHost): Problem[] {
-  const other = on.others.find((each) => heldData(clusterOn(cluster, name), each).length > 0)
-  if (other === undefined || other.isManaged === true || on.unit.loaded) return []
+export function checkConverted(cluster: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
+  const other = hostState.others.find((each) => heldData(clusterOn(cluster, name), each).length > 0)
+  if (other === undefined || other.isManaged === true || hostState.unit.loaded) return []
   return refusalOn(name, {
     code: 'not-converted',
-    message: `the member still runs as another tool has set it up, ${nameOf(other)}`,
+    message: `the member still runs as another tool has set it up, ${otherEtcdName(other)}`,
     tried: 'look for processes that are called etcd or use our data directory',
     next: [
       `let etcd-deploy manage it: ${suggest`adopt --convert`}`,
@@ -26,6 +26,6 @@ export function heldData(cluster: HostCluster, { folders }: OtherEtcd): string[]
   return [...new Set(folders)].filter((folder) => ours.includes(folder))
 }
 
-export function nameOf({ unit, pid }: OtherEtcd): string {
+export function otherEtcdName({ unit, pid }: OtherEtcd): string {
   return unit === '' ? `process ${pid}` : `as unit ${unit}`
 }

@@ -8,7 +8,7 @@ export interface AddedLine extends UnitLine {
 }
 
 /** A variable for etcd that does not come from the settings of etcd-deploy. */
-export interface GivenVariable {
+export interface ExternalVariable {
   name: string
   value: string
   /** Undefined if `systemctl set-environment` has set it. */
@@ -29,38 +29,45 @@ export function addedLines({ dropIns }: AddedToService): AddedLine[] {
     .flatMap(([, { path, text }]) => serviceLines(text).map((line) => ({ ...line, path })))
 }
 
-/** The remaining values of a list: an empty value removes all earlier ones, also those of the unit. */
-export function listOf(lines: readonly AddedLine[], key: string): { added: AddedLine[]; dropsUnits: boolean } {
+/**
+ * Returns the values that drop-ins add to a list setting of systemd, such as `ExecStart`. An empty value resets the
+ * list. `dropsUnits` is true in that case, because the values of the unit file itself are then dropped too.
+ */
+export function addedListValues(lines: readonly AddedLine[], key: string): { added: AddedLine[]; dropsUnits: boolean } {
   const all = lines.filter((line) => line.key === key)
   const last = all.findLastIndex(({ value }) => value === '')
   return { added: all.slice(last + 1), dropsUnits: last !== -1 }
 }
 
-/** Merges variables in systemd's order: its own environment, `Environment=`, then the files, etcd-deploy's first. */
-export function givenVariables(added: AddedToService, env: string): GivenVariable[] {
+/**
+ * Returns the variables that etcd gets from other sources than our environment file, whose path is `env`. Merges
+ * variables in systemd's order: its own environment, `Environment=`, then the files, etcd-deploy's first.
+ */
+export function externalVariables(added: AddedToService, env: string): ExternalVariable[] {
   const lines = addedLines(added)
-  const taken = new Set(listOf(lines, 'UnsetEnvironment').added.flatMap(({ value }) => value.split(/\s+/)))
-  const given = new Map<string, GivenVariable>()
+  const unset = new Set(addedListValues(lines, 'UnsetEnvironment').added.flatMap(({ value }) => value.split(/\s+/)))
+  const variables = new Map<string, ExternalVariable>()
   for (const [name, value] of Object.entries(added.environment)) {
     const path = added.environmentLines.findLast(({ text }) => text.includes(`${name}=`))?.path
-    given.set(name, { name, value, path, wins: false })
+    variables.set(name, { name, value, path, wins: false })
   }
-  for (const { value: text, path } of listOf(lines, 'Environment').added)
-    for (const [name, value] of variablesOf(text)) given.set(name, { name, value, path, wins: false })
-  const files = listOf(lines, 'EnvironmentFile').added.map(({ value }) => value.replace(/^-/, ''))
+  for (const { value: text, path } of addedListValues(lines, 'Environment').added)
+    for (const [name, value] of variablesOf(text)) variables.set(name, { name, value, path, wins: false })
+  const files = addedListValues(lines, 'EnvironmentFile').added.map(({ value }) => value.replace(/^-/, ''))
   for (const { path, text } of added.environmentFiles.filter((file) => file.path !== env && isNamed(file.path, files)))
     for (const line of text.split('\n'))
-      for (const [name, value] of variablesOf(line).slice(0, 1)) given.set(name, { name, value, path, wins: true })
-  return [...given.values()].filter(({ name }) => isForEtcd(name) && !taken.has(name))
+      for (const [name, value] of variablesOf(line).slice(0, 1)) variables.set(name, { name, value, path, wins: true })
+  return [...variables.values()].filter(({ name }) => isForEtcd(name) && !unset.has(name))
 }
 
 /** systemd expands patterns (`*.env`) and specifiers (`%n`) in these paths. */
 function isNamed(path: string, files: readonly string[]): boolean {
   return files.some((file) => {
-    // Matching many wildcards can take years. The host has listed this file, so it then counts as named.
+    // A pattern with many wildcards can take exponential time. The host has listed this file, so assume that it
+    // matches.
     if (file.length + path.length > 1000 || file.split(/[*%]/).length > 4) return true
-    const pattern = file.replaceAll(/%.|[\\^$.*+?()[\]{}|]/g, (found) =>
-      found.startsWith('%') || found === '*' ? '.*' : found === '?' ? '.' : `\\${found}`,
+    const pattern = file.replaceAll(/%.|[\\^$.*+?()[\]{}|]/g, (token) =>
+      token.startsWith('%') || token === '*' ? '.*' : token === '?' ? '.' : `\\${token}`,
     )
     return new RegExp(`^${pattern}$`).test(path)
   })
@@ -71,13 +78,21 @@ export function isForEtcd(name: string): boolean {
 }
 
 /**
- * The process without variables that only other sources set. A restart would not remove them, so they are no drift.
- * preflight/service.ts refuses harmful ones.
+ * Removes the variables that only other sources set from the observed process. They must not count as a difference from
+ * the inventory, because a restart would not remove them. preflight/service.ts refuses harmful ones. `envText` is the
+ * content of our environment file.
  */
-export function withoutGiven(process: ObservedProcess, added: AddedToService, envText = ''): ObservedProcess {
-  const own = envValues(envText)
-  const given = new Set(givenVariables(added, '').map(({ name }) => name))
-  if (given.size === 0) return process
-  const environment = Object.entries(process.environment).filter(([name]) => name in own || !given.has(name))
+export function withoutExternalVariables(
+  process: ObservedProcess,
+  added: AddedToService,
+  envText = '',
+): ObservedProcess {
+  const managedVariables = envValues(envText)
+  // No file needs to be skipped, hence the empty path: the variables of our own file are kept below anyway.
+  const externalNames = new Set(externalVariables(added, '').map(({ name }) => name))
+  if (externalNames.size === 0) return process
+  const environment = Object.entries(process.environment).filter(
+    ([name]) => name in managedVariables || !externalNames.has(name),
+  )
   return { ...process, environment: Object.fromEntries(environment) }
 }

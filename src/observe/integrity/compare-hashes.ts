@@ -2,19 +2,24 @@ import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 
+/** The results of `etcdctl endpoint hashkv` on all voters, at one revision. */
 export interface Hashes {
   revision: bigint
   /** One entry for each voter. */
   members: readonly MemberHash[]
 }
 
+/** A member's hash, or the reason why it has none. */
 export type MemberHash = Hashed | { name: string; why: string }
 
 interface Hashed {
   name: string
   hash: bigint
   compactRevision: bigint
-  /** The member has applied the whole log, but lacks a revision that another member had before. */
+  /**
+   * The member has lost writes: it has applied the whole raft log, yet its revision is below one that another member
+   * had reported earlier.
+   */
   isBehind: boolean
 }
 
@@ -36,12 +41,15 @@ export interface Integrity {
   next: string[]
 }
 
+/** Finds the members whose data differs from that of the majority. */
 export function compareHashes({ revision, members }: Hashes): Integrity {
   const hashed = members.filter((each) => 'hash' in each)
-  // Compare only members with the same compaction revision. Also include those that lack revisions: they differ anyway,
-  // which may be why they have missed the compaction.
-  const [alike = []] = groups(hashed, ({ compactRevision }) => compactRevision)
-  const compared = hashed.filter((each) => alike.includes(each) || (each.isBehind && !alike[0]?.isBehind))
+  // Hashes are comparable only between members that have compacted at the same revision, so take the largest such
+  // group. Add members that have lost writes: they differ anyway, which may be why they have missed the compaction.
+  const [sameCompaction = []] = groups(hashed, ({ compactRevision }) => compactRevision)
+  const compared = hashed.filter(
+    (each) => sameCompaction.includes(each) || (each.isBehind && !sameCompaction[0]?.isBehind),
+  )
   const byHash = groups(compared, ({ hash }) => hash)
   // If all hashes are equal, compare the revisions: a member that has applied entries twice has extra ones.
   const [agreeing = [], ...others] = byHash.length > 1 ? byHash : groups(compared, ({ isBehind }) => isBehind)
@@ -54,8 +62,8 @@ export function compareHashes({ revision, members }: Hashes): Integrity {
     return { name, hash: null, notSeen: `it has compacted at another revision, ${each.compactRevision}` }
   })
   const missing = listed.filter(({ hash }) => hash === null).map(({ name }) => name)
-  const found = others.length === 0 ? noDifference(missing) : hasMajority ? minority(differing) : noMajority(missing)
-  return { ...found, revision: Number(revision), differing, members: listed }
+  const finding = others.length === 0 ? noDifference(missing) : hasMajority ? minority(differing) : noMajority(missing)
+  return { ...finding, revision: Number(revision), differing, members: listed }
 }
 
 export function hasDifferences({ verdict }: Integrity): boolean {
@@ -75,7 +83,7 @@ function noDifference(missing: readonly string[]): Finding {
   return { verdict: 'incomplete', message, next: compareAgain(missing) }
 }
 
-/** `integrityOf` adds the repair. */
+/** Leaves `next` empty: `integrityOf` adds the steps of the repair. */
 function minority(names: readonly string[]): Finding {
   return { verdict: 'differs', message: `the data of ${names.join(', ')} differs from that of the majority`, next: [] }
 }

@@ -9,7 +9,7 @@ import type { Node } from '#inventory/model.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
 import { observeHosts, type ObserveContext } from '../hosts.ts'
 import { isLeader, voters } from '../members.ts'
-import { apartText } from '../sides.ts'
+import { apartText } from '../partitions.ts'
 import { reached, type ObservedState } from '../state.ts'
 import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts'
 
@@ -17,17 +17,20 @@ import { compareHashes, type Hashes, type MemberHash } from './compare-hashes.ts
 export async function readHashes(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
   const first = await readOnce(context, observed)
   const compared = compareHashes(first).members.filter(({ hash }) => hash !== null)
-  return compared.length === inTurn(context, observed).length ? first : readOnce(context, await observeHosts(context))
+  return compared.length === votersLeaderLast(context, observed).length
+    ? first
+    : readOnce(context, await observeHosts(context))
 }
 
 async function readOnce(context: ObserveContext, observed: ObservedState): Promise<Hashes> {
-  const asked = inTurn(context, observed)
+  const asked = votersLeaderLast(context, observed)
   const revisions = asked.map((each) => each.revision).toSorted((a, b) => Number(a - b))
   // Use the median, because a damaged member may have a revision that the others have compacted or not yet reached.
   const revision = revisions[Math.floor((revisions.length - 1) / 2)] ?? 0n
   const answers = new Map<string, MemberHash>()
   // One at a time, because a member applies no writes while it hashes (etcd-io/etcd#8910).
-  for (const each of asked) answers.set(each.node.name, await hashOf(context, each, revision, revisions.at(-1) ?? 0n))
+  for (const each of asked)
+    answers.set(each.node.name, await fetchHash(context, each, revision, revisions.at(-1) ?? 0n))
   const whyNotAsked = (name: string): string =>
     reached(observed, name)?.apart === undefined ? 'it does not answer, or has no leader' : apartText
   const members = voters(context.cluster, observed)
@@ -36,7 +39,7 @@ async function readOnce(context: ObserveContext, observed: ObservedState): Promi
   return { revision, members }
 }
 
-interface Asked {
+interface VoterToHash {
   node: Node
   revision: bigint
   sizeBytes: number
@@ -44,42 +47,43 @@ interface Asked {
 }
 
 /** The voters that take part in the cluster, the leader last. */
-function inTurn({ cluster }: ObserveContext, observed: ObservedState): Asked[] {
+function votersLeaderLast({ cluster }: ObserveContext, observed: ObservedState): VoterToHash[] {
   return cluster.nodes
     .flatMap((node) => {
-      const on = reached(observed, node.name)
-      const status = on?.etcd?.status
-      if (on === undefined || status?.leader === undefined || status.isLearner) return []
+      const hostState = reached(observed, node.name)
+      const status = hostState?.etcd?.status
+      if (hostState === undefined || status?.leader === undefined || status.isLearner) return []
       const { revision, dbSizeBytes: sizeBytes, dbSizeInUseBytes: inUseBytes = sizeBytes } = status
-      return [{ node, revision, sizeBytes, inUseBytes, turn: Number(isLeader(on)) }]
+      return [{ node, revision, sizeBytes, inUseBytes, turn: Number(isLeader(hostState)) }]
     })
     .toSorted((a, b) => a.turn - b.turn)
 }
 
-async function hashOf(
+async function fetchHash(
   { cluster, connections, emit, signal }: ObserveContext,
-  { node, sizeBytes, inUseBytes }: Asked,
+  { node, sizeBytes, inUseBytes }: VoterToHash,
   revision: bigint,
   highest: bigint,
 ): Promise<MemberHash> {
   const { name } = node
   const what = `compute the hash of the data of ${name}`
-  const patienceS = 60 + Math.floor(timeForSize(sizeBytes) / 1000)
+  const waitS = 60 + Math.floor(timeForSize(sizeBytes) / 1000)
   // The script asks at most twice.
-  const timeoutMs = (2 * patienceS + 20) * 1000
+  const timeoutMs = (2 * waitS + 20) * 1000
   const script = {
     text: hashKv,
-    args: [...memberAccess(cluster, node), ...[revision, patienceS, inUseBytes].map(String)],
+    args: [...memberAccess(cluster, node), ...[revision, waitS, inUseBytes].map(String)],
   }
   try {
     const { stdout } = await task(emit, { id: `hash ${name}`, what }, (onProgress) =>
       runScript(hostOf(connections, name), script, { what, signal, timeoutMs, onProgress }),
     )
     const lines = stdout.trim().split('\n')
-    const [found] = lines.flatMap((line) => parseHashKv(line) ?? [])
-    if (found === undefined) return { name, why: `etcdctl endpoint hashkv failed: ${lines.at(-1)}` }
-    const isBehind = lines.includes('caught up') && found.revision < highest
-    return { name, hash: found.hash, compactRevision: found.compactRevision, isBehind }
+    const [result] = lines.flatMap((line) => parseHashKv(line) ?? [])
+    if (result === undefined) return { name, why: `etcdctl endpoint hashkv failed: ${lines.at(-1)}` }
+    // The script prints `caught up` after a linearizable read, so this member should have every earlier revision.
+    const isBehind = lines.includes('caught up') && result.revision < highest
+    return { name, hash: result.hash, compactRevision: result.compactRevision, isBehind }
   } catch (error) {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     return { name, why: error.message }

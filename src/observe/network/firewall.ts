@@ -1,8 +1,11 @@
 import type { Node } from '#inventory/model.ts'
 import type { ObservedFirewall, ReachedHost } from '../state.ts'
 
-/** Returns undefined if the script did not look for a firewall. */
+/**
+ * Parses which firewall a host runs from the output of read-firewall.sh. Undefined if the script did not look for one.
+ */
 export function readFirewall(lines: readonly string[]): ObservedFirewall | undefined {
+  // read-firewall.sh marks its lines with `#@ `: the kind of firewall, then its `zones` or `rules`.
   const words = lines.filter((line) => line.startsWith('#@ ')).map((line) => line.slice(3))
   const kind = words.find((line) => ['firewalld', 'ufw', 'nft', 'iptables', 'none'].includes(line))
   const rest = (name: string): string[] =>
@@ -13,8 +16,8 @@ export function readFirewall(lines: readonly string[]): ObservedFirewall | undef
 }
 
 /** The command that opens etcd's ports on the node's host. Undefined if the host's own firewall blocks nothing. */
-export function openingCommand(node: Node, on: ReachedHost): { firewall: string; command: string } | undefined {
-  const { firewall } = on
+export function openingCommand(node: Node, hostState: ReachedHost): { firewall: string; command: string } | undefined {
+  const { firewall } = hostState
   if (firewall === undefined || firewall.kind === 'none') return undefined
   const ports = [...new Set([node.peer.port, node.client.port])].toSorted((a, b) => a - b)
   const list = ports.join(',')
@@ -22,7 +25,7 @@ export function openingCommand(node: Node, on: ReachedHost): { firewall: string;
   const iptables = `${tables} -I INPUT -p tcp -m multiport --dports ${list} -j ACCEPT`
   switch (firewall.kind) {
     case 'firewalld': {
-      const device = on.addresses.find(({ address }) => address === node.peer.address)?.device ?? ''
+      const device = hostState.addresses.find(({ address }) => address === node.peer.address)?.device ?? ''
       const zone = firewall.zones.get(device)
       const where = zone === undefined ? '' : ` --zone=${zone}`
       const added = ports.map((port) => ` --add-port=${port}/tcp`).join('')
@@ -55,22 +58,25 @@ function readZones(lines: readonly string[]): Map<string, string> {
   return zones
 }
 
-/** The input chains of tables that block some new connections. */
+/** Parses the rules of nftables, and returns the input chains of the tables that block some new connections. */
 function inputChains(lines: readonly string[]): ObservedFirewall {
-  const closing = new Set<string>()
+  const blockingTables = new Set<string>()
   const inputs: { table: string; chain: string | undefined }[] = []
   let table = ''
   let chain: string | undefined
   for (const line of lines) {
-    const begun = /^table ((?:ip6?|inet) [\w.-]+) \{/.exec(line)?.[1]
-    if (line.startsWith('table ')) table = begun ?? ''
+    const tableName = /^table ((?:ip6?|inet) [\w.-]+) \{/.exec(line)?.[1]
+    if (line.startsWith('table ')) table = tableName ?? ''
     if (/^\s*chain /.test(line)) chain = /^\s*chain ([\w.-]+) \{/.exec(line)?.[1]
     const isInput = /type filter hook input/.test(line)
     if (isInput) inputs.push({ table, chain })
-    // Only the policy of an input chain counts: a forwarding policy does not affect the ports of this host.
-    if (isInput ? /policy drop/.test(line) : !/^\s*(table|chain|type)\b/.test(line)) closing.add(table)
+    // The script prints only the rules that drop or reject, so any rule marks its table as blocking. Of the policies,
+    // only that of an input chain counts: a forwarding policy does not affect the ports of this host.
+    if (isInput ? /policy drop/.test(line) : !/^\s*(table|chain|type)\b/.test(line)) blockingTables.add(table)
   }
-  const chains = inputs.filter((input) => input.table !== '' && input.chain !== undefined && closing.has(input.table))
+  const chains = inputs.filter(
+    (input) => input.table !== '' && input.chain !== undefined && blockingTables.has(input.table),
+  )
   return chains.length === 0
     ? { kind: 'none' }
     : { kind: 'nft', chains: chains.map((one) => `${one.table} ${one.chain}`) }

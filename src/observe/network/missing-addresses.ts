@@ -5,6 +5,8 @@ import type { ReachedHost } from '../state.ts'
 export function absentAddresses(listens: readonly string[], { addresses }: Pick<ReachedHost, 'addresses'>): string[] {
   // An empty list means that the addresses could not be read.
   if (addresses.length === 0) return []
-  const own = new Set([...addresses.map(({ address }) => address), '0.0.0.0', '::', '::1'])
-  return [...new Set(listens)].filter((listen) => isAddress(listen) && !own.has(listen) && !listen.startsWith('127.'))
+  const available = new Set([...addresses.map(({ address }) => address), '0.0.0.0', '::', '::1'])
+  return [...new Set(listens)].filter(
+    (listen) => isAddress(listen) && !available.has(listen) && !listen.startsWith('127.'),
+  )
 }

@@ -2,63 +2,71 @@ import { X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
 
 import { layoutOf } from '#deployed/layout.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { bytesOfIp, canonicalIp } from '#pki/sans.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
 
 /**
- * The healthy members that a restarted member must reach, for `reach_peers`: `NAME=ENDS`, where ENDS matches the
- * addresses at which etcd dials them, in the format of /proc/net/tcp. Members that are down, that no other member
- * reaches, or that are in `cutOff`, are omitted, so that they do not block restarts.
+ * Lists the members to which the member of `host` must be connected after its restart, as the argument of `reach_peers`
+ * in reach-peers.sh. Each is a word `NAME=PATTERN`, where the regular expression matches the member's peer socket in
+ * /proc/net/tcp. Omits the members for which the restart would wait in vain: those that are down, those that no other
+ * member reaches, and those that this host could not dial before either (`cutOff`).
  */
 export function peersToReach(observed: ObservedState, host: NodeName, cutOff: readonly NodeName[] = []): string {
-  const on = reached(observed, host)
+  const hostState = reached(observed, host)
   const members = memberList(observed) ?? []
   return reachedHosts(observed)
     .filter(([name, other]) => name !== host && isHealthy(other) && !cutOff.includes(name))
     .flatMap(([name, { etcd }]) => {
       const urls = members.find(({ id }) => id === etcd?.status?.memberId)?.peerUrls ?? []
-      const ends = urls.map((url) => remoteEnd(url, on)).join('|')
-      return urls.length === 0 || !isReached(observed, name, ends) ? [] : [`${name}=${ends}`]
+      const patterns = urls.map((url) => remoteSocketPattern(url, hostState)).join('|')
+      return urls.length === 0 || !isReached(observed, name, patterns) ? [] : [`${name}=${patterns}`]
     })
     .join(' ')
 }
 
 /** A connection to one of these peer URLs shows that the member runs, even if its own host cannot be read. */
 export function hasPeerConnection(observed: ObservedState, urls: readonly string[]): boolean {
-  return reachedHosts(observed).some(([, on]) => hasConnectionTo(on, urls))
-}
-
-export function hasConnectionTo(on: ReachedHost, urls: readonly string[]): boolean {
-  return urls.some((url) => {
-    const isTo = new RegExp(` ${remoteEnd(url, on)} 01$`)
-    return on.etcd?.peerConnections?.some((connection) => isTo.test(connection)) === true
-  })
-}
-
-/** Returns true if another member is connected to this one, or if fewer than two members report their connections. */
-function isReached(observed: ObservedState, peer: NodeName, ends: string): boolean {
-  const isTo = new RegExp(` (${ends}) 01$`)
-  const others = reachedHosts(observed).filter(([name]) => name !== peer)
-  const known = others.flatMap(([, { etcd }]) => (etcd?.peerConnections === undefined ? [] : [etcd.peerConnections]))
-  return known.length < 2 || known.flat().some((connection) => isTo.test(connection))
+  return reachedHosts(observed).some(([, hostState]) => hasConnectionTo(hostState, urls))
 }
 
 /**
- * The addresses in a member's peer certificate, in the format of /proc/net/tcp. A peer rejects connections from other
- * addresses, but only after a DNS query of up to 10 s. Until then, such a connection looks valid.
+ * Whether this host's member is connected to one of these peer URLs. Each of `peerConnections` is `LOCAL REMOTE STATE`
+ * as in /proc/net/tcp: in hex, and with the state 01 if it is established.
  */
-export function namedAddresses(cluster: Cluster, on: ReachedHost | undefined): string {
-  return peerCertificateAddresses(cluster, on)
-    .map((address) => inKernelFormat(address, on))
+export function hasConnectionTo(hostState: ReachedHost, urls: readonly string[]): boolean {
+  return urls.some((url) => {
+    const isTo = new RegExp(` ${remoteSocketPattern(url, hostState)} 01$`)
+    return hostState.etcd?.peerConnections?.some((connection) => isTo.test(connection)) === true
+  })
+}
+
+/**
+ * Whether another member is connected to `peer`. Also true if fewer than two others report their connections, which is
+ * too little evidence that `peer` is cut off.
+ */
+function isReached(observed: ObservedState, peer: NodeName, patterns: string): boolean {
+  const isTo = new RegExp(` (${patterns}) 01$`)
+  const others = reachedHosts(observed).filter(([name]) => name !== peer)
+  const reports = others.flatMap(([, { etcd }]) => (etcd?.peerConnections === undefined ? [] : [etcd.peerConnections]))
+  return reports.length < 2 || reports.flat().some((connection) => isTo.test(connection))
+}
+
+/**
+ * A pattern for the addresses in a member's peer certificate, in the format of /proc/net/tcp. Only connections from
+ * these count: a peer rejects the others, but after a DNS query of up to 10 s, during which they look established.
+ */
+export function certificateAddressPattern(cluster: Cluster, hostState: ReachedHost | undefined): string {
+  return peerCertificateAddresses(cluster, hostState)
+    .map((address) => inKernelFormat(address, hostState))
     .join('|')
 }
 
 /** Returns the addresses in the host's current peer certificate, or none if TLS is off or it cannot be read. */
-export function peerCertificateAddresses(cluster: Cluster, on: ReachedHost | undefined): string[] {
-  const text = on?.files.get(layoutOf(cluster).peerCert)?.text
+export function peerCertificateAddresses(cluster: Cluster, hostState: ReachedHost | undefined): string[] {
+  const text = hostState?.files.get(layoutOf(cluster).peerCert)?.text
   if (cluster.tls.mode === 'off' || text === undefined) return []
   try {
     const names = new X509Certificate(text).subjectAltName?.split(', ') ?? []
@@ -70,19 +78,20 @@ export function peerCertificateAddresses(cluster: Cluster, on: ReachedHost | und
 }
 
 /**
- * Whether a member has a connection to at least one healthy peer. Also true if its connections are unknown. A
- * connection to each peer is not required: one that has just restarted may still be missing, and the leader would be
- * restarted before the others.
+ * Whether a member has a connection to at least one healthy peer. Also true if it is unhealthy or its connections are
+ * unknown. A rolling restart begins with the members for which this is false. So one peer is enough: the connection to
+ * a peer that has just restarted may still be missing, and that must not move the leader to the front.
  */
 export function reachesPeers(cluster: Cluster, observed: ObservedState, host: NodeName): boolean {
-  const on = reached(observed, host)
-  const connections = on?.etcd?.peerConnections
-  if (connections === undefined || !isHealthy(on)) return true
+  const hostState = reached(observed, host)
+  const connections = hostState?.etcd?.peerConnections
+  if (connections === undefined || !isHealthy(hostState)) return true
   const peers = peersToReach(observed, host).split(' ')
+  // There is no healthy peer to reach.
   if (peers[0] === '') return true
-  const named = namedAddresses(cluster, on) || '[0-9A-F]+'
+  const localAddresses = certificateAddressPattern(cluster, hostState) || '[0-9A-F]+'
   return peers.some((peer) => {
-    const isTo = new RegExp(`^(${named}):.* (${peer.slice(peer.indexOf('=') + 1)}) 01$`)
+    const isTo = new RegExp(`^(${localAddresses}):.* (${peer.slice(peer.indexOf('=') + 1)}) 01$`)
     return connections.some((connection) => isTo.test(connection))
   })
 }
@@ -91,11 +100,18 @@ export function reachesPeers(cluster: Cluster, observed: ObservedState, host: No
  * Whether a member has working connections to the peer at these URLs. etcd keeps at least two; a single one may be an
  * attempt that the peer is about to reject. False if a URL has a name, as the connections only show addresses.
  */
-export function isConnectedTo(cluster: Cluster, on: ReachedHost | undefined, peerUrls: readonly string[]): boolean {
-  const ends = peerUrls.map((url) => remoteEnd(url, on))
-  if (ends.length === 0 || ends.some((end) => end.startsWith('['))) return false
-  const isTo = new RegExp(`^(${namedAddresses(cluster, on) || '[0-9A-F]+'}):.* (${ends.join('|')}) 01$`)
-  return (on?.etcd?.peerConnections ?? []).filter((connection) => isTo.test(connection)).length >= 2
+export function isConnectedTo(
+  cluster: Cluster,
+  hostState: ReachedHost | undefined,
+  peerUrls: readonly string[],
+): boolean {
+  const patterns = peerUrls.map((url) => remoteSocketPattern(url, hostState))
+  // Only the pattern for a DNS name begins with a bracket.
+  if (patterns.length === 0 || patterns.some((pattern) => pattern.startsWith('['))) return false
+  const isTo = new RegExp(
+    `^(${certificateAddressPattern(cluster, hostState) || '[0-9A-F]+'}):.* (${patterns.join('|')}) 01$`,
+  )
+  return (hostState?.etcd?.peerConnections ?? []).filter((connection) => isTo.test(connection)).length >= 2
 }
 
 export function portInHex(port: number): string {
@@ -103,24 +119,25 @@ export function portInHex(port: number): string {
 }
 
 /** Converts an IPv4 address back from the kernel's format. */
-export function addressOf(words: string): string {
+export function kernelAddressText(words: string): string {
   const bytes = (words.match(/../g) ?? []).map((byte) => Number.parseInt(byte, 16))
   return bytes.length === 4 ? bytes.toReversed().join('.') : ''
 }
 
-function remoteEnd(url: string, on: Pick<ReachedHost, 'machine'> | undefined): string {
-  const place = placeIn(url)
-  const address = canonicalIp(place?.address ?? '') ?? ''
-  const end = portInHex(place?.port ?? 0)
+/** A regular expression for the address and port of this URL in /proc/net/tcp. */
+function remoteSocketPattern(url: string, hostState: Pick<ReachedHost, 'machine'> | undefined): string {
+  const endpoint = socketAddressIn(url)
+  const address = canonicalIp(endpoint?.address ?? '') ?? ''
+  const hexPort = portInHex(endpoint?.port ?? 0)
   // Only the host can resolve a name to an address.
-  if (isIP(address) === 0) return `[0-9A-F]+:${end}`
-  return `${inKernelFormat(address, on)}:${end}`
+  if (isIP(address) === 0) return `[0-9A-F]+:${hexPort}`
+  return `${inKernelFormat(address, hostState)}:${hexPort}`
 }
 
-function inKernelFormat(address: string, on: Pick<ReachedHost, 'machine'> | undefined): string {
+function inKernelFormat(address: string, hostState: Pick<ReachedHost, 'machine'> | undefined): string {
   const bytes = [...bytesOfIp(address)]
   const words = [0, 4, 8, 12].filter((at) => at < bytes.length).map((at) => bytes.slice(at, at + 4))
   // The kernel prints 32-bit words in the byte order of the machine.
-  const ordered = words.flatMap((word) => (on?.machine === 's390x' ? word : word.toReversed()))
+  const ordered = words.flatMap((word) => (hostState?.machine === 's390x' ? word : word.toReversed()))
   return ordered.map((byte) => byte.toString(16).toUpperCase().padStart(2, '0')).join('')
 }

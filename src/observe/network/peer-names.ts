@@ -16,7 +16,7 @@ export function wrongHostOfName(
   // `localhost` is correct in the hosts file and wrong in the inventory, which another check reports.
   if (address === undefined || peer === undefined || isLoopbackHost(peer.address)) return undefined
   const has = (name: NodeName): boolean =>
-    reached(observed, name)?.addresses.some((own) => own.address === address) === true
+    reached(observed, name)?.addresses.some((hostAddress) => hostAddress.address === address) === true
   if (has(to)) return undefined
   return address.startsWith('127.') || address === '::1' || has(from) ? from : nodes.find(({ name }) => has(name))?.name
 }

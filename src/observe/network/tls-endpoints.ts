@@ -12,7 +12,7 @@ import { fetchMetrics } from '../fetch-metrics.ts'
 import type { ObserveContext } from '../hosts.ts'
 import { shakeHands, type Credentials } from './tls-handshake.ts'
 
-/** Facts that only a connection to the member's ports can show. */
+/** Facts that only a connection to the member's ports can show: the certificates that it presents, and its metrics. */
 export interface ObservedWire {
   server: ObservedHandshake
   peer: ObservedHandshake
@@ -23,19 +23,22 @@ export interface ObservedWire {
 export type ObservedHandshake = { kind: 'served'; certificate: Certificate } | NotSeen
 export type ObservedMetrics = { kind: 'read'; metrics: MemberMetrics } | NotSeen
 
+/** The fact could not be observed, for the reason `why`. */
 export interface NotSeen {
   kind: 'not-seen'
   why: string
 }
 
 /**
- * The admin's client certificate. Most peer ports accept it too, because it contains no address that could be wrong.
- * One that admits only members gets the member's own peer certificate: with TLS 1.2, it would end the handshake
- * otherwise.
+ * The certificates with which to connect. The admin's client certificate normally serves for both ports: etcd checks a
+ * peer's address only if its certificate names one. But a peer port may admit only members, and with TLS 1.2 it would
+ * then abort the handshake. For that case, `peers` has each member's own peer certificate.
  */
 export type WireCredentials = Credentials & { peers?: ReadonlyMap<NodeName, Credentials | undefined> }
 
-/** Connects to the ports of all members. `without`: what the caller does not need. */
+/**
+ * Connects to the ports of all members. With `without: 'metrics'`, a port with TLS is asked only for its certificate.
+ */
 export async function observeWires(
   { cluster, connections, signal }: Pick<ObserveContext, 'cluster' | 'connections' | 'signal'>,
   credentials: WireCredentials | undefined,
@@ -57,7 +60,7 @@ export async function observeWire(
   cluster: Cluster,
   node: Node,
   connection: Connection,
-  context: Pick<Line, 'credentials' | 'signal' | 'without'>,
+  context: Pick<DialContext, 'credentials' | 'signal' | 'without'>,
 ): Promise<ObservedWire> {
   const clientPort: Port = {
     onHost: localClientAddress(node),
@@ -69,24 +72,35 @@ export async function observeWire(
     outside: node.peer.address,
     port: node.peer.port,
   }
-  const line = { connection, tls: cluster.tls.mode, ...context }
-  const asPeer = { ...line, credentials: line.credentials?.peers?.get(node.name) ?? line.credentials }
-  const [served, peer] = await Promise.all([onLine(line, clientPort, readMember), onLine(asPeer, peerPort, readPeer)])
-  const answer = 'why' in served ? { server: notSeen(served.why), metrics: notSeen(served.why) } : served
-  return { ...answer, peer: 'why' in peer ? notSeen(peer.why) : peer.peer }
+  const dialContext = { connection, tls: cluster.tls.mode, ...context }
+  const asPeer = {
+    ...dialContext,
+    credentials: dialContext.credentials?.peers?.get(node.name) ?? dialContext.credentials,
+  }
+  const [atClientPort, atPeerPort] = await Promise.all([
+    withSocket(dialContext, clientPort, readClientPort),
+    withSocket(asPeer, peerPort, readPeerPort),
+  ])
+  const serverAndMetrics =
+    'why' in atClientPort ? { server: notSeen(atClientPort.why), metrics: notSeen(atClientPort.why) } : atClientPort
+  return { ...serverAndMetrics, peer: 'why' in atPeerPort ? notSeen(atPeerPort.why) : atPeerPort.peer }
 }
 
-/** This limit covers both ports of a member. A member that waits for quorum accepts connections but never answers. */
+/**
+ * The time limit for each port. It is short, as a member that waits for quorum accepts connections but never answers.
+ */
 const deadlineMs = 3000
-const lateText = `no answer within ${deadlineMs / 1000} s`
+const timeoutText = `no answer within ${deadlineMs / 1000} s`
 
 interface Port {
+  /** The address for a connection through the host's sshd. */
   onHost: string
+  /** The address for a direct connection from the controller. */
   outside: string
   port: number
 }
 
-interface Line {
+interface DialContext {
   connection: Connection
   tls: Cluster['tls']['mode']
   credentials: WireCredentials | undefined
@@ -94,41 +108,42 @@ interface Line {
   without?: 'metrics' | undefined
 }
 
-type Work<T> = (socket: Duplex, line: Line & { signal: AbortSignal }) => Promise<T>
+type Work<T> = (socket: Duplex, dialContext: DialContext & { signal: AbortSignal }) => Promise<T>
 
-async function onLine<T>(line: Line, port: Port, work: Work<T>): Promise<T | { why: string }> {
-  const late = AbortSignal.timeout(deadlineMs)
-  const signal = AbortSignal.any([line.signal, late])
+async function withSocket<T>(dialContext: DialContext, port: Port, work: Work<T>): Promise<T | { why: string }> {
+  const deadline = AbortSignal.timeout(deadlineMs)
+  const signal = AbortSignal.any([dialContext.signal, deadline])
   let socket: Duplex | undefined
   try {
-    socket = await dial(line.connection, port, signal)
+    socket = await dial(dialContext.connection, port, signal)
     socket.on('error', () => {})
-    return await work(socket, { ...line, signal })
+    return await work(socket, { ...dialContext, signal })
   } catch (error) {
-    line.signal.throwIfAborted()
-    return { why: late.aborted ? lateText : messageOf(error) }
+    dialContext.signal.throwIfAborted()
+    return { why: deadline.aborted ? timeoutText : messageOf(error) }
   } finally {
     socket?.destroy()
   }
 }
 
-const readMember: Work<{ server: ObservedHandshake; metrics: ObservedMetrics }> = async (socket, line) => {
-  if (line.tls === 'off') return { server: notSeen('TLS is off'), metrics: await readMetrics(socket, line.signal) }
-  const { secure, certificate } = await shakeHands(socket, line.credentials, line.signal)
+const readClientPort: Work<{ server: ObservedHandshake; metrics: ObservedMetrics }> = async (socket, dialContext) => {
+  if (dialContext.tls === 'off')
+    return { server: notSeen('TLS is off'), metrics: await readMetrics(socket, dialContext.signal) }
+  const { secure, certificate } = await shakeHands(socket, dialContext.credentials, dialContext.signal)
   const server: ObservedHandshake = { kind: 'served', certificate }
-  if (line.without === 'metrics') return { server, metrics: notSeen('not needed') }
-  if (line.tls === 'mutual' && line.credentials === undefined)
+  if (dialContext.without === 'metrics') return { server, metrics: notSeen('not needed') }
+  if (dialContext.tls === 'mutual' && dialContext.credentials === undefined)
     return { server, metrics: notSeen('no client certificate could be read from pki/') }
-  return { server, metrics: await readMetrics(secure, line.signal) }
+  return { server, metrics: await readMetrics(secure, dialContext.signal) }
 }
 
-const readPeer: Work<{ peer: ObservedHandshake }> = async (socket, line) => {
-  if (line.tls === 'off') return { peer: notSeen('TLS is off') }
-  const { certificate } = await shakeHands(socket, line.credentials, line.signal)
+const readPeerPort: Work<{ peer: ObservedHandshake }> = async (socket, dialContext) => {
+  if (dialContext.tls === 'off') return { peer: notSeen('TLS is off') }
+  const { certificate } = await shakeHands(socket, dialContext.credentials, dialContext.signal)
   return { peer: { kind: 'served', certificate } }
 }
 
-/** Keeps the served certificate even if the member then rejects the request. */
+/** Never throws, so that the caller keeps the certificate that it has seen even if the member rejects this request. */
 async function readMetrics(socket: Duplex, signal: AbortSignal): Promise<ObservedMetrics> {
   try {
     const metrics = await fetchMetrics(socket, signal)
@@ -140,18 +155,18 @@ async function readMetrics(socket: Duplex, signal: AbortSignal): Promise<Observe
 
 /** If sshd allows no forwarding, or the SSH login fails, the controller may still reach the member directly. */
 async function dial(connection: Connection, { onHost, outside, port }: Port, signal: AbortSignal): Promise<Duplex> {
-  let before = connection.kind === 'connected' ? '' : messageOf(connection.error)
+  let sshError = connection.kind === 'connected' ? '' : messageOf(connection.error)
   if (connection.kind === 'connected') {
     try {
       return await connection.host.dial(onHost, port, signal)
     } catch (error) {
-      before = messageOf(error)
+      sshError = messageOf(error)
     }
   }
   try {
     return await connectDirectly(outside, port, signal)
   } catch (error) {
-    throw new Error(`${before}; directly: ${messageOf(error)}`, { cause: error })
+    throw new Error(`${sshError}; directly: ${messageOf(error)}`, { cause: error })
   }
 }
 
@@ -176,6 +191,6 @@ function notSeen(why: string): NotSeen {
 function messageOf(error: unknown): string {
   if (error instanceof DeployError) return error.message
   const { name, code, message } = error as NodeJS.ErrnoException
-  if (name === 'AbortError' || name === 'TimeoutError') return lateText
+  if (name === 'AbortError' || name === 'TimeoutError') return timeoutText
   return code ?? message
 }

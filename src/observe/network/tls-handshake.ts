@@ -29,14 +29,15 @@ const contexts = new WeakMap<object, SecureContext>()
 
 function contextOf(credentials: Credentials | undefined): SecureContext {
   const owner = credentials ?? noClient
-  const context = contexts.get(owner) ?? createSecureContext({ ca: [], ecdhCurve: curves(), ...ownOf(credentials) })
+  const context =
+    contexts.get(owner) ?? createSecureContext({ ca: [], ecdhCurve: curves(), ...clientCertOptions(credentials) })
   contexts.set(owner, context)
   return context
 }
 
 const noClient = {}
 
-function ownOf(credentials: Credentials | undefined): { cert?: string; key?: string } {
+function clientCertOptions(credentials: Credentials | undefined): { cert?: string; key?: string } {
   return credentials === undefined ? {} : { cert: credentials.certificate.pem, key: credentials.key.reveal() }
 }
 
@@ -50,7 +51,7 @@ export async function shakeHands(
   signal: AbortSignal,
   options: ConnectionOptions = {},
 ): Promise<{ secure: TLSSocket; certificate: Certificate }> {
-  const trust = options.ca === undefined ? { secureContext: contextOf(credentials) } : ownOf(credentials)
+  const trust = options.ca === undefined ? { secureContext: contextOf(credentials) } : clientCertOptions(credentials)
   const secure = connect({ socket, rejectUnauthorized: false, ecdhCurve: curves(), ...trust, ...options })
   // The handler must stay: an abort destroys the socket below, and an unhandled error would end the process.
   secure.on('error', () => {})

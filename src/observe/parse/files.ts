@@ -1,12 +1,15 @@
-import type { ObservedFile, ReachedHost, ObservedFormedMarker } from '../state.ts'
-import { parseJson, values as is } from './values.ts'
+import type { ObservedFile, ReachedHost, ObservedBootstrapMarker } from '../state.ts'
+import { parseJson, hostValueSchemas as is } from './values.ts'
 
 const types = new Map<string, ObservedFile['type']>([
   ['directory', 'directory'],
   ['symbolic link', 'link'],
 ])
 
-/** Files and directories by path, with text and SHA-256 if these were read. */
+/**
+ * Combines three parts of the output of the script that reads a host: the lines of `stat`, of `sha256sum`, and of the
+ * files' texts. Returns the files and directories by path, with text and SHA-256 if these were read.
+ */
 export function readFiles(stat: string[], sums: string[], text: string[]): Map<string, ObservedFile> {
   const files = new Map<string, ObservedFile>()
   for (const line of stat) {
@@ -16,10 +19,12 @@ export function readFiles(stat: string[], sums: string[], text: string[]): Map<s
     const numbers = { mode: Number.parseInt(mode ?? '', 8), size: Number(size), modifiedS: Number(modified) }
     files.set(path, { type, owner: owner ?? '', group: group ?? '', ...numbers })
   }
+  // sha256sum prints 64 hex digits, two spaces and the path.
   for (const line of sums) {
     const file = files.get(line.slice(66))
     if (file !== undefined) file.sha256 = line.slice(0, 64)
   }
+  // Each line of a file's text follows its path and a colon.
   for (const line of text) {
     const end = line.indexOf(':')
     const file = files.get(line.slice(0, end))
@@ -28,6 +33,7 @@ export function readFiles(stat: string[], sums: string[], text: string[]): Map<s
   return files
 }
 
+/** Parses the lines `MOUNTPOINT ro` and `MOUNTPOINT noexec`: file systems that allow no writing, or no programs. */
 export function readRestricted(lines: string[]): NonNullable<ReachedHost['restricted']> {
   return new Map(
     lines.map((line) => {
@@ -37,6 +43,7 @@ export function readRestricted(lines: string[]): NonNullable<ReachedHost['restri
   )
 }
 
+/** Parses the lines `DIRECTORY FREE_KIB FILE_SYSTEM FREE_INODES`. The last is missing on file systems such as btrfs. */
 export function readSpace(lines: string[]): ReachedHost['space'] {
   return new Map(
     lines.map((line) => {
@@ -51,13 +58,16 @@ export function readEntries(lines: string[]): string[] {
   return lines.map((line) => line.slice(1))
 }
 
-/** Parses the record of the cluster that the host keeps outside the data directory. */
-export function readFormed(text: string): ObservedFormedMarker {
-  // An unreadable record still proves that a cluster was formed, so no bootstrap may replace it.
-  return parseJson(formed, text) ?? { cluster: '', clusterId: '', token: '', formedAt: '' }
+/**
+ * Parses the file that records which cluster was bootstrapped on the host. It is outside the data directory, so that it
+ * prevents a second bootstrap even if the data is lost.
+ */
+export function parseBootstrapMarker(text: string): ObservedBootstrapMarker {
+  // An unreadable record still proves that a cluster was bootstrapped, so no bootstrap may replace it.
+  return parseJson(markerSchema, text) ?? { cluster: '', clusterId: '', token: '', formedAt: '' }
 }
 
-const formed = is.object({
+const markerSchema = is.object({
   cluster: is.name.catch(''),
   clusterId: is.id.catch(''),
   token: is.word.catch(''),

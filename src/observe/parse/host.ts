@@ -6,18 +6,22 @@ import { readLogIds } from '#etcd/log-ids.ts'
 import type { Architecture, Cluster } from '#inventory/model.ts'
 import { readStoredBytes } from '../data/stored-database.ts'
 import { readV2Keys } from '../data/v2-keys.ts'
-import { withoutGiven } from '../foreign/service-environment.ts'
+import { withoutExternalVariables } from '../foreign/service-environment.ts'
 import { readFirewall } from '../network/firewall.ts'
 import { readAnswers } from '../probe/answers.ts'
 import { readMore, type ParsedProbe } from '../probe/parsed.ts'
 import type { ObservedHost, OtherEtcd } from '../state.ts'
-import { readClaim } from './claim.ts'
 import { readEtcd } from './etcd.ts'
-import { readEntries, readFiles, readRestricted, readSpace, readFormed } from './files.ts'
+import { readEntries, readFiles, readRestricted, readSpace, parseBootstrapMarker } from './files.ts'
+import { parseHostRecord } from './host-record.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerPorts, readPeers } from './network.ts'
 import { readAdded, readMainPid, readProcess, readUnit, readUnloaded } from './service.ts'
 
-/** Parses the output of the probes. Invalid parts count as missing, which never makes a step less careful. */
+/**
+ * Builds the state of a host from the output of the probes, the scripts that read it. The main one, probe/read-host.sh,
+ * prints sections, each after a line `#@ NAME`. An invalid part is treated like a missing one. That is safe, because a
+ * missing fact never makes a command less careful.
+ */
 export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): ObservedHost {
   if (reading.kind === 'unreachable') return reading
   const output = reading.outputs['host']
@@ -30,10 +34,11 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   const sections = sectionsOf(output.stdout)
   if (sections instanceof DeployError) return { kind: 'unreachable', error: sections }
   const lines = (name: string): string[] => sections.get(name) ?? []
+  // `recorder` names a program that records the SSH session, if there is one.
   const [uid = '0', recorder] = lines('login')
   // Only root can read much of the rest. Without root, our own files would look like those of others.
   if (uid !== '0') return { kind: 'unreachable', error: notRoot(uid) }
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const files = readFiles(lines('stat'), lines('sums'), lines('text'))
   const [kernel = '', machine = '', systemd = '0'] = lines('system')
   const listening = [...lines('listening'), ...(reading.outputs['sockets']?.stdout.split('\n') ?? [])]
@@ -41,19 +46,21 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     .filter((socket) => socket !== undefined)
   const answers = readAnswers(reading)
   const unit = readUnit(lines('unit'))
-  // Our own member may have started after its unit was read.
+  // A process of our unit looks like another etcd if it has started just after the probe read the unit.
   const isOurs = (other: OtherEtcd): boolean =>
     unit.active === 'activating' && other.unit === `${cluster.service.name}.service`
+  // The drop-ins and variables that others have added to the service.
   const added = readAdded(lines)
   const unloadedUnits = readUnloaded(lines('required-units'))
   const process = sections.has('process') ? readProcess(lines('process'), lines('environment')) : undefined
-  const log = lines('log')[0] ?? ''
-  const clock = Number(/^\d{1,12}(\.\d+)?$/.exec(lines('clock')[0] ?? '')?.[0] ?? Number.NaN) * 1000
+  // The beginning of the write-ahead log in base64, or `none` if the log has no files.
+  const walStart = lines('log')[0] ?? ''
+  const hostClockMs = Number(/^\d{1,12}(\.\d+)?$/.exec(lines('clock')[0] ?? '')?.[0] ?? Number.NaN) * 1000
   return {
     kind: 'reached',
     recorder,
     clock: {
-      hostMs: clock,
+      hostMs: hostClockMs,
       earliestMs: reading.startedAtMs,
       latestMs: Math.min(output.firstLineAtMs, reading.endedAtMs),
     },
@@ -79,16 +86,17 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
       return { name: plainWord(line.slice(0, end)), status: line.slice(end + 1) }
     }),
     ...(lines('kubeadm').includes('installed') && { hasKubeadm: true as const }),
-    process: process && withoutGiven(process, added, files.get(at.env)?.text),
+    process: process && withoutExternalVariables(process, added, files.get(layout.env)?.text),
     files,
     dataEntries: readEntries(lines('data')),
     walEntries: readEntries(lines('wal')),
     configEntries: readEntries(lines('config')),
     formerUnit: lines('former-unit')[0],
-    hasNoLog: log === 'none',
-    logIds: readLogIds(Buffer.from(log, 'base64')),
+    hasNoLog: walStart === 'none',
+    logIds: readLogIds(Buffer.from(walStart, 'base64')),
     space: readSpace(lines('space')),
     mounts: lines('mounts'),
+    // The mount points that are read-only or noexec.
     restricted: readRestricted(lines('restricted')),
     links: new Map(lines('links').map((line) => [line.slice(0, line.indexOf(' ')), line.slice(line.indexOf(' ') + 1)])),
     sudoPath:
@@ -97,24 +105,31 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
         ?.match(/(\/[^/:"\s,]+)+/g) ?? undefined,
     fstab: lines('fstab'),
     listening: listening.map(({ address, port }) => ({ address, port })),
+    // The etcd processes outside our service.
     others: readOthers(lines('others'), listening).filter((other) => !isOurs(other)),
+    // The output of `ss` about the processes that hold our ports.
     holders: lines('holders')
       .map((line) => line.trim())
       .join('\n'),
-    formed: files.has(at.formed) ? readFormed(files.get(at.formed)?.text ?? '') : undefined,
-    operation: files.has(at.operation) ? readClaim(cluster, files.get(at.operation)?.text ?? '') : undefined,
+    // The marker that a cluster was bootstrapped on this host.
+    formed: files.has(layout.formed) ? parseBootstrapMarker(files.get(layout.formed)?.text ?? '') : undefined,
+    operation: files.has(layout.operation)
+      ? parseHostRecord(cluster, files.get(layout.operation)?.text ?? '')
+      : undefined,
     etcd: readEtcd(reading.outputs['etcd'], readMainPid(lines('unit'))),
     storedBytes: readStoredBytes(reading.outputs['etcd']?.stdout ?? ''),
     v2: readV2Keys(reading.outputs['etcd']?.stdout ?? ''),
     peers: readPeers(reading.outputs['peers']),
     ...readPeerPorts(reading.outputs),
+    // The raw output of the probes that the steps of a playbook have added.
     ...(answers.size === 0 ? {} : { answers }),
     firewall: readFirewall(reading.outputs['peers']?.stdout.split('\n') ?? []),
+    // The probes in `more` are the caller's, and bring their own parsers.
     ...readMore(reading.outputs, more),
   }
 }
 
-/** These get into the certificates of the member, so a host must not obtain a wildcard. */
+/** Accepts only plain host names: they go into the member's certificates, and a host must not obtain a wildcard. */
 function readHostNames(lines: readonly string[]): string[] {
   const names = new Set(lines.flatMap((line) => line.trim().split(/\s+/)))
   return [...names].filter((name) => /^\w[\w.-]{0,252}$/.test(name)).slice(0, 16)
@@ -139,14 +154,14 @@ function sectionsOf(stdout: string): Map<string, string[]> | DeployError {
   for (const line of stdout.split('\n')) {
     if (line.startsWith('#@ ')) {
       const name = line.slice(3)
-      if (sections.has(name)) return twice(name)
+      if (sections.has(name)) return repeatedSectionError(name)
       sections.set(name, (current = []))
     } else if (line !== '') current.push(line)
   }
   return sections
 }
 
-function twice(section: string): DeployError {
+function repeatedSectionError(section: string): DeployError {
   return new DeployError({
     message: `the output of the host is unreliable: its section "${section}" appears twice`,
     tried: 'read the host',

@@ -2,6 +2,7 @@ import { variablesOf } from '#deployed/service/unit-lines.ts'
 import { isForEtcd } from '../foreign/service-environment.ts'
 import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit, UnloadedState } from '../state.ts'
 
+/** Parses the output of `systemctl show` for the member's service. */
 export function readUnit(lines: string[]): ObservedUnit {
   const values = pairs(lines)
   return {
@@ -17,7 +18,7 @@ export function readUnit(lines: string[]): ObservedUnit {
   }
 }
 
-/** A unit counts as present unless systemd has said otherwise. */
+/** Returns the units that systemd reports as missing or masked. All others count as present. */
 export function readUnloaded(lines: string[]): ReadonlyMap<string, UnloadedState> {
   return new Map(
     lines.flatMap((line): [string, UnloadedState][] => {
@@ -31,9 +32,13 @@ export function readMainPid(unit: string[]): string | undefined {
   return pairs(unit)['MainPID']
 }
 
-/** Linux has this unit in /proc on every architecture that etcd runs on. */
+/** The clock ticks of /proc. The value is the same on every architecture that etcd runs on. */
 const ticksPerSecond = 100
 
+/**
+ * Parses the `KEY=VALUE` lines that the host's script prints from /proc about the member's process. `startedAt` is in
+ * ticks since the boot, and `deleted` says whether a data file that it has open was deleted.
+ */
 export function readProcess(lines: string[], environment: string[]): ObservedProcess {
   const values = pairs(lines)
   const startedS = Number(values['startedAt']) / ticksPerSecond
@@ -45,6 +50,10 @@ export function readProcess(lines: string[], environment: string[]): ObservedPro
   }
 }
 
+/**
+ * Parses what others have added to the member's service: drop-ins, environment files, and the variables that systemd
+ * itself (the `manager`) gives to every service. `lines` returns one section of the script's output.
+ */
 export function readAdded(lines: (section: string) => string[]): AddedToService {
   return {
     dropIns: readTexts(lines('drop-ins')),

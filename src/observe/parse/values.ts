@@ -6,15 +6,18 @@ import { nameProblem } from '#inventory/names.ts'
 import { addressProblem, listenProblem } from '#inventory/network/address.ts'
 
 const matching = (pattern: RegExp) => z.string().regex(pattern)
-const without = (problemOf: (text: string) => string | undefined) =>
+const validatedBy = (problemOf: (text: string) => string | undefined) =>
   z.string().refine((text) => text.length <= 254 && problemOf(text) === undefined)
 /** An inventory has at most 50 nodes. */
 const list = <T extends z.ZodType>(item: T) => z.array(z.unknown()).max(100).pipe(z.array(item))
 
-const name = without(nameProblem)
-const address = without(addressProblem)
-const place = z.object({ address, port: z.int().min(1).max(65_535) })
-const peer = place.extend({ listen: without(listenProblem), alsoListen: list(without(listenProblem)).exactOptional() })
+const name = validatedBy(nameProblem)
+const address = validatedBy(addressProblem)
+const addressAndPort = z.object({ address, port: z.int().min(1).max(65_535) })
+const peer = addressAndPort.extend({
+  listen: validatedBy(listenProblem),
+  alsoListen: list(validatedBy(listenProblem)).exactOptional(),
+})
 const client = peer.extend({ loopback: z.literal([false, 'http']).exactOptional(), advertise: list(address) })
 const endpoints = z.object({ peer, client })
 
@@ -22,7 +25,7 @@ const endpoints = z.object({ peer, client })
  * These schemas check values that hosts send. Except for `text` and `unchecked`, each accepted text is safe as it is in
  * a shell, a path and a TypeScript string.
  */
-export const values = {
+export const hostValueSchemas = {
   object: z.object,
   literal: z.literal,
   flag: z.boolean(),
@@ -34,7 +37,7 @@ export const values = {
   name,
   /** The name of a member that is no node of the inventory. */
   word: z.string().refine((text) => text !== '' && plainWord(text) === text),
-  place,
+  place: addressAndPort,
   endpoints,
   moves: list(z.object({ node: name, from: endpoints, to: endpoints })),
   /** Of a member or a cluster. */
@@ -48,7 +51,7 @@ export const values = {
   controller: matching(/^\w[\w.@-]{0,199}$/),
 }
 
-export type Values = typeof values
+export type HostValueSchemas = typeof hostValueSchemas
 
 /** Returns undefined if the text is no JSON that matches the schema. */
 export function parseJson<T>(schema: z.ZodType<T>, text: string): T | undefined {

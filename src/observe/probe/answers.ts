@@ -2,14 +2,14 @@ import type { HostReading, Probe } from '#engine/playbook.ts'
 import { withHost, type Answer, type ReachedHost, type ObservedState } from '../state.ts'
 
 /** The probes that a playbook's steps add to the usual ones. */
-export function ownProbes(stages: readonly { steps: readonly { probe?: Probe }[] }[]): Probe[] {
+export function playbookProbes(stages: readonly { steps: readonly { probe?: Probe }[] }[]): Probe[] {
   const probes = stages.flatMap(({ steps }) => steps.flatMap(({ probe }) => probe ?? []))
-  const byName = new Map(probes.map((probe) => [probe.name, ownProbe(probe)]))
+  const byName = new Map(probes.map((probe) => [probe.name, playbookProbe(probe)]))
   return [...byName.values()]
 }
 
 /** Names a probe so that `answerOf` finds its answer. */
-export function ownProbe({ name, script }: Probe): Probe {
+export function playbookProbe({ name, script }: Probe): Probe {
   return { name: `${mark}${name}`, script }
 }
 

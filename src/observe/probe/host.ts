@@ -2,13 +2,14 @@ import { shellFile } from '#base/shell-file.ts'
 import { featureFiles, pathsOf, type FeatureFile } from '#deployed/feature-files.ts'
 import { layoutOf, possibleWrappers, rollbackDirs } from '#deployed/layout.ts'
 import { loginLayoutOf } from '#deployed/login/layout.ts'
+import { maintainTimerFiles } from '#deployed/maintain-timer.ts'
 import { requiredUnits } from '#deployed/service/required-units.ts'
 import { sharedStatePath } from '#deployed/shared-state-path.ts'
 import type { Probe } from '#engine/playbook.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Script } from '#host/host.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
-import { listenersOf } from '#inventory/network/listeners.ts'
+import { listenersOf, withMetricsPort } from '#inventory/network/listeners.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile, reclaimedMark } from '../data/stored-database.ts'
 import { logDirOf } from '../data/v2-keys.ts'
@@ -16,73 +17,79 @@ import { memberAccess } from '../etcdctl-shell.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { ObservedHost, ObservedState, ReachedHost } from '../state.ts'
 
-/** Files whose text is read; of the others, only the SHA-256. */
+/** The files whose text is read; of the others, only the SHA-256. `Layout` describes each of them. */
 function textFiles(cluster: Cluster): string[] {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   return [
-    at.env,
-    at.unit,
+    layout.env,
+    layout.unit,
     ...possibleWrappers(cluster),
-    at.formed,
-    at.operation,
-    at.adopted,
-    at.maintained,
-    at.takenBack,
+    layout.formed,
+    layout.operation,
+    layout.adopted,
+    layout.maintained,
+    layout.takenBack,
+    layout.revocations,
     ...featurePaths(cluster, 'text'),
-    at.binarySums,
-    at.clientCa,
-    at.peerCa,
-    at.serverCert,
-    at.peerCert,
-    at.adminCa,
-    at.adminCert,
+    layout.binarySums,
+    layout.clientCa,
+    layout.peerCa,
+    layout.serverCert,
+    layout.peerCert,
+    layout.adminCa,
+    layout.adminCert,
   ]
 }
 
 function hashedFiles(cluster: Cluster): string[] {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const login = loginLayoutOf(cluster)
   return [
     ...textFiles(cluster),
     ...featurePaths(cluster, 'script', 'secret'),
-    at.serverKey,
-    at.peerKey,
-    ...(cluster.auth === undefined ? [] : [at.tokenKey]),
-    at.clientCrl,
-    at.peerCrl,
-    at.adminKey,
+    layout.serverKey,
+    layout.peerKey,
+    ...(cluster.auth === undefined ? [] : [layout.tokenKey]),
+    layout.clientCrl,
+    layout.peerCrl,
+    layout.adminKey,
     login.program,
     login.password,
   ]
 }
 
+/** The files of these kinds that features such as backups install. */
 function featurePaths(cluster: Cluster, ...kinds: FeatureFile['kind'][]): string[] {
   return featureFiles().flatMap((files) => pathsOf(files.list(cluster), ...kinds))
 }
 
-/** Reads all facts about a host that the steps need. Those that cannot change in a run are copied from `before`. */
+/**
+ * Returns the probe of a host: a script that changes nothing, and prints the facts that commands need about its files,
+ * unit, process and network. Facts that cannot change in a run are copied from the earlier reading `before`.
+ */
 export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): Probe {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const { data, wal = '', bin, config } = clusterOn(cluster, node).paths
-  const folders = [
+  const directories = [
     bin,
     config,
-    at.tlsDir,
-    at.adminDir,
+    layout.tlsDir,
+    layout.adminDir,
     data,
     ...(wal === '' ? [] : [wal]),
-    at.stateDir,
-    at.readyDir,
-    ...rollbackDirs(at),
+    layout.stateDir,
+    layout.readyDir,
+    ...rollbackDirs(layout),
   ]
-  const existence = [
-    at.wasReady,
-    at.adopting,
+  const filesToStat = [
+    layout.wasReady,
+    layout.adopting,
     sharedStatePath(cluster),
+    maintainTimerFiles(cluster).timer,
     ...featurePaths(cluster, 'link'),
-    at.etcd,
-    at.etcdctl,
-    at.etcdutl,
+    layout.etcd,
+    layout.etcdctl,
+    layout.etcdutl,
     `${data}/member`,
     `${data}/member/snap`,
     `${data}/member/wal`,
@@ -90,6 +97,7 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
     reclaimedMark(cluster),
   ]
   const { user, group, adminGroup, name } = cluster.service
+  const nodeWithMetrics = withMetricsPort(cluster, node)
   const args = [name, user, group, adminGroup, data, wal, config]
   return {
     name: 'host',
@@ -99,15 +107,15 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
         ...args,
         textFiles(cluster).join(' '),
         hashedFiles(cluster).join(' '),
-        [...folders, ...existence].join(' '),
-        before?.kind === 'reached' ? settled(before) : '',
-        // This file is not text, so its content is read as base64. The peers' list is the same file.
-        at.clientCrl,
-        [...new Set(listenersOf(node).map(({ port }) => port))].join(' '),
-        node.settings['listen-metrics-urls'] ?? '',
+        [...directories, ...filesToStat].join(' '),
+        before?.kind === 'reached' ? constantFactsText(before) : '',
+        // The revocation list is binary, so it is read as base64. The one for peers has the same content.
+        layout.clientCrl,
+        [...new Set(listenersOf(nodeWithMetrics).map(({ port }) => port))].join(' '),
+        nodeWithMetrics.settings['listen-metrics-urls'] ?? '',
         bin,
-        // Installed binaries are never compared.
-        'kind' in cluster.binaries && cluster.binaries.kind === 'installed' ? '' : at.binarySums,
+        // The file with the checksums of the binaries. Binaries that the user has installed are never compared.
+        'kind' in cluster.binaries && cluster.binaries.kind === 'installed' ? '' : layout.binarySums,
         requiredUnits(cluster).join(' '),
       ],
     },
@@ -115,14 +123,25 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
 }
 
 /**
- * These facts in the format of the script. For variables, the names are enough: their values were checked at the first
+ * Formats the facts that cannot change in a run as read-host.sh would print them, where `#@ NAME` begins a section. Of
+ * the variables that systemd adds to the environment, the names are enough: their values were checked at the first
  * reading, and may be secrets.
  */
-function settled({ recorder, kernel, machine, systemd, hostNames, added, sudoPath = [] }: ReachedHost): string {
-  const given = Object.keys(added.environment).map((name) => `${name}=`)
+function constantFactsText({
+  recorder,
+  kernel,
+  machine,
+  systemd,
+  hostNames,
+  added,
+  sudoPath = [],
+}: ReachedHost): string {
+  const variables = Object.keys(added.environment).map((name) => `${name}=`)
   return [
     '#@ login',
+    // The user ID: the earlier reading has succeeded, so it ran as root.
     '0',
+    // The program that records SSH sessions on this host, if any.
     recorder ?? '',
     '#@ system',
     kernel,
@@ -131,37 +150,46 @@ function settled({ recorder, kernel, machine, systemd, hostNames, added, sudoPat
     '#@ names',
     ...hostNames,
     '#@ manager',
-    ...given,
+    ...variables,
     '#@ sudo-path',
     sudoPath.join(':'),
   ].join('\n')
 }
 
-/** Asks the member with its host's etcdctl. All requests run in parallel, and each takes a few seconds at most. */
+/**
+ * The probe that asks the member for its state with the host's etcdctl, and lists its connections to the peer ports.
+ * All requests run in parallel, and each takes a few seconds at most.
+ */
 export function etcdProbe(cluster: Cluster, node: Node): Probe {
   const ports = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => portInHex(peer.port))
-  const own = clusterOn(cluster, node)
-  const v2 = atLeast(cluster.version, '3.6') ? [] : [logDirOf(own)]
-  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), own.paths.data, ...v2]
+  const hostCluster = clusterOn(cluster, node)
+  // Before 3.6, the log may have keys of the v2 API, for which the script then looks too.
+  const v2 = atLeast(cluster.version, '3.6') ? [] : [logDirOf(hostCluster)]
+  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), hostCluster.paths.data, ...v2]
   return { name: 'etcd', script: { text: etcdScript, args } }
 }
 
-/** Lists all listening sockets, for steps that need to know more than the ports of our member. */
+/**
+ * Lists all listening sockets, for steps that need to know more than the ports of our member. `0A` is the state LISTEN.
+ */
 export const socketsProbe: Probe = {
   name: 'sockets',
   script: { text: "grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 2>/dev/null || :" },
 }
 
 /**
- * Before a bootstrap, checks whether members will reach each other's peer ports: a timeout means blocked, a refusal
- * means open. Also finds the host's own firewall.
+ * Before a bootstrap, checks whether members will reach each other's peer ports. Nothing listens there yet, so a
+ * refused connection means that the way is open, and a timeout that it is blocked. Also finds the host's own firewall.
  */
 export function peersProbe(cluster: Cluster, node: Node): Probe {
   const others = cluster.nodes.filter((other) => other.name !== node.name)
   return { name: 'peers', script: peersScriptFor('all', others) }
 }
 
-/** Checks the links for the quorum check. Leaves out unreachable hosts, as they do not count, and would cost a timeout. */
+/**
+ * Tests whether this host can connect to the peer ports of the others, for the check that a change keeps the quorum.
+ * Leaves out hosts that were unreachable `before`, as they do not count, and would cost a timeout.
+ */
 export function peerPortsProbes(
   { nodes }: Pick<Cluster, 'nodes'>,
   host: NodeName,
@@ -178,8 +206,10 @@ export interface NamedPort {
   port: number
 }
 
+/** `ports` only tests the connections, `all` also reads the host's firewall. */
 type PortsMode = 'ports' | 'all'
 
+/** The script that resolves each address and tries to connect to its port. */
 export function portsScript(mode: PortsMode, ports: readonly NamedPort[]): Script {
   return {
     text: peersScript,

@@ -4,13 +4,14 @@ import { parserFlaws, unsupportedExtensions, unsupportedSignature } from './go-p
 import { forbiddenNames, permittedText, readNameConstraints, type AllNames } from './name-constraints.ts'
 import type { NameConstraints } from './name-constraints.ts'
 
-export interface Rejection {
+/** One reason why etcd or a client would reject a certificate. */
+export interface CertificateRejection {
   reason: string
   /** The names that the CA does not allow. */
   forbidden?: string[]
   /**
-   * Set if only some releases of etcd or some clients reject the certificate. The text is the same for all certificates
-   * with this flaw, so that a cluster which runs with it still gets new ones.
+   * Set if only some releases of etcd or some clients reject the certificate. It names the kind of flaw, in the same
+   * words for every certificate. If a cluster already works with that flaw, new certificates may have it too.
    */
   flaw?: string
 }
@@ -18,16 +19,16 @@ export interface Rejection {
 /** Whether a cluster is known to work with a flaw. */
 export type Tolerates = (flaw: string) => boolean
 
-export function untolerated(all: readonly Rejection[], tolerates: Tolerates): Rejection[] {
+export function untolerated(all: readonly CertificateRejection[], tolerates: Tolerates): CertificateRejection[] {
   return all.filter(({ flaw }) => flaw === undefined || !tolerates(flaw))
 }
 
 /**
- * Verifies a certificate by all rules that any release of Go since 1.10 has, because etcd uses Go's verifier.
- * `authorities` is the chain from the issuer to the root that members trust. Validity is compared with the hosts'
- * clocks elsewhere, before a certificate is issued.
+ * Returns the reasons why etcd would reject a certificate. etcd uses Go's verifier, so this applies all rules that any
+ * release of Go since 1.10 has. `authorities` is the chain from the issuer to the root that members trust. The validity
+ * period is checked elsewhere, against the hosts' clocks.
  */
-export function rejectionsOf(leaf: Certificate, authorities: readonly Certificate[]): Rejection[] {
+export function rejectionsOf(leaf: Certificate, authorities: readonly Certificate[]): CertificateRejection[] {
   const names = namesOf(leaf)
   const hasNames = extensionOf(leaf, oid.alternativeNames) !== undefined
   return [
@@ -44,25 +45,25 @@ export function rejectionsOf(leaf: Certificate, authorities: readonly Certificat
  * Returns the reasons why members would reject every certificate with these usages. `authorities` lists the issuer
  * first, and then the CAs above it.
  */
-export function chainProblems(authorities: readonly Certificate[], usages: readonly string[]): Rejection[] {
-  return authorities.flatMap((ca, below) => [
-    ...authorityProblems(ca, usages, below),
-    ...signatureProblems(ca, authorities[below + 1]),
-    ...authorities.slice(below + 1).flatMap((above) => forbiddenBy(above, namesOf(ca))),
+export function chainProblems(authorities: readonly Certificate[], usages: readonly string[]): CertificateRejection[] {
+  return authorities.flatMap((ca, index) => [
+    ...authorityProblems(ca, usages, index),
+    ...signatureProblems(ca, authorities[index + 1]),
+    ...authorities.slice(index + 1).flatMap((above) => forbiddenBy(above, namesOf(ca))),
   ])
 }
 
 /**
- * Returns the rejections that only the CAs above a signer cause. Members do not trust those CAs, but clients that
- * verify a server certificate may.
+ * Returns the rejections that only the CAs above an external signer's CA cause, by calling `judge` with and without
+ * them. Members do not trust those CAs, but clients that verify a server certificate may. So each counts as a `flaw`.
  */
-export function addedByChain(
-  judge: (authorities: readonly Certificate[]) => Rejection[],
+export function rejectionsAddedByChain(
+  judge: (authorities: readonly Certificate[]) => CertificateRejection[],
   { certificate, chain = [] }: { certificate: Certificate; chain?: readonly Certificate[] | undefined },
-): Rejection[] {
-  const own = new Set(judge([certificate]).map(({ reason }) => reason))
+): CertificateRejection[] {
+  const reasonsWithoutChain = new Set(judge([certificate]).map(({ reason }) => reason))
   return judge([certificate, ...chain])
-    .filter(({ reason }) => !own.has(reason))
+    .filter(({ reason }) => !reasonsWithoutChain.has(reason))
     .map((each) => ({ flaw: each.forbidden ? 'names that a CA above forbids' : each.reason, ...each }))
 }
 
@@ -71,14 +72,15 @@ export function hasNameConstraints(ca: Certificate): boolean {
 }
 
 /** Returns why this is no CA for certificates with these usages. Go rejects a usage that one of their CAs lacks. */
-export function wrongPurpose({ isCa, usages: own }: Certificate, usages: readonly string[]): string | undefined {
+export function wrongPurpose({ isCa, usages: caUsages }: Certificate, usages: readonly string[]): string | undefined {
   if (!isCa) return 'is not a CA: it lacks CA:TRUE in its basic constraints, or keyCertSign in its key usage'
-  const lacking = usages.filter((usage) => !own.includes(usage))
-  if (own.length === 0 || own.includes('any') || lacking.length === 0) return undefined
+  const lacking = usages.filter((usage) => !caUsages.includes(usage))
+  if (caUsages.length === 0 || caUsages.includes('any') || lacking.length === 0) return undefined
   return `may not issue the certificates that etcd needs: its extended key usage lacks ${lacking.join(' and ')}`
 }
 
-export function forbiddenBy(ca: Certificate, names: AllNames): Rejection[] {
+/** Rejects the names that the name constraints of this CA do not allow. */
+export function forbiddenBy(ca: Certificate, names: AllNames): CertificateRejection[] {
   const constraints = constraintsOf(ca)
   const forbidden = constraints === undefined ? [] : forbiddenNames(constraints, names)
   if (constraints === undefined || forbidden.length === 0) return []
@@ -86,31 +88,31 @@ export function forbiddenBy(ca: Certificate, names: AllNames): Rejection[] {
   const allows = permitted === '' ? '' : ` (it permits ${permitted})`
   const reason = `the CA "${ca.subject}" does not allow ${forbidden.join(', ')}${allows}`
   // Older releases of Go look at URIs only if the CA restricts them.
-  const isNewRule =
+  const onlyNewerGoRejects =
     constraints.permitted.uris.length + constraints.excluded.uris.length === 0 &&
     forbidden.every((name) => names.uris?.includes(name))
-  return [{ reason, forbidden, ...(isNewRule && { flaw: 'a URI without a domain under name constraints' }) }]
+  return [{ reason, forbidden, ...(onlyNewerGoRejects && { flaw: 'a URI without a domain under name constraints' }) }]
 }
 
-/** `below`: the number of CAs between this one and the certificate. */
-function authorityProblems(ca: Certificate, usages: readonly string[], below: number): Rejection[] {
+/** The problems of one CA in a chain. `below` is the number of CAs between it and the certificate. */
+function authorityProblems(ca: Certificate, usages: readonly string[], below: number): CertificateRejection[] {
   const constraints = constraintsOf(ca)
   const areCritical = extensionList(derOf(ca)).some((each) => each.oid === oid.nameConstraints && each.critical)
-  const depth = numberIn(ca, oid.basicConstraints, 0x02)
+  const maxBelow = numberIn(ca, oid.basicConstraints, tags.pathLength)
   const texts = [
     wrongPurpose(ca, usages) ?? [],
     areCritical && constraints?.hasOthers === true
       ? 'restricts names of a kind that etcd cannot check (directory names or others)'
       : [],
     (constraints?.unreadable ?? []).map((text) => `has a name constraint that etcd cannot read: "${text}"`),
-    depth < below ? `allows ${depth} CAs below it, but there are ${below}` : [],
+    maxBelow < below ? `allows ${maxBelow} CAs below it, but there are ${below}` : [],
   ]
   const subject = `the CA "${ca.subject}"`
   return [...texts.flat().map((text) => ({ reason: `${subject} ${text}` })), ...ownProblems(ca, subject)]
 }
 
 /** The problems that a certificate has at any place in a chain. */
-function ownProblems(certificate: Certificate, subject: string): Rejection[] {
+function ownProblems(certificate: Certificate, subject: string): CertificateRejection[] {
   return [
     ...unsupportedExtensions(certificate).map((each) => ({
       reason: `${subject} has a critical extension that etcd does not support: ${each}`,
@@ -119,22 +121,30 @@ function ownProblems(certificate: Certificate, subject: string): Rejection[] {
   ]
 }
 
-/** Go before 1.15 treats the common name of such a certificate as a host name. */
-function lackOfNames(ca: Certificate): Rejection {
+/**
+ * The rejection of a certificate without alternative names under a CA with name constraints. Go before 1.15 treats its
+ * common name as a host name.
+ */
+function lackOfNames(ca: Certificate): CertificateRejection {
   const flaw = 'has name constraints, and the certificate has no alternative names'
   return { reason: `the CA "${ca.subject}" ${flaw}`, flaw }
 }
 
-/** Go applies policies since 1.24, but not those of a root. */
-function lackOfPolicies(leaf: Certificate, authorities: readonly Certificate[]): Rejection[] {
+/**
+ * Rejects a chain that requires certificate policies but lacks them. Go applies policies since 1.24, except those of a
+ * root.
+ */
+function lackOfPolicies(leaf: Certificate, authorities: readonly Certificate[]): CertificateRejection[] {
   const path = [leaf, ...authorities.slice(0, -1)]
-  const isRequired = path.some((each, below) => numberIn(each, oid.policyConstraints, 0x80) <= below)
+  const isRequired = path.some(
+    (each, certificatesBelow) => numberIn(each, oid.policyConstraints, tags.requireExplicitPolicy) <= certificatesBelow,
+  )
   if (!isRequired || path.every((each) => sequenceIn(extensionOf(each, oid.policies)).length > 0)) return []
   const flaw = 'certificate policies are required, but missing'
   return [{ reason: flaw, flaw }]
 }
 
-function signatureProblems(certificate: Certificate, issuer: Certificate | undefined): Rejection[] {
+function signatureProblems(certificate: Certificate, issuer: Certificate | undefined): CertificateRejection[] {
   if (issuer === undefined) return []
   const subject = `"${certificate.subject}"`
   if (!hasSignatureOf(certificate, issuer)) return [{ reason: `${subject} is not signed by "${issuer.subject}"` }]
@@ -144,12 +154,12 @@ function signatureProblems(certificate: Certificate, issuer: Certificate | undef
   return algorithm === undefined ? [] : [{ reason: `${subject} is signed with ${algorithm}, which Go rejects` }]
 }
 
-/** A signer may add email addresses and URIs. */
+/** All alternative names of a certificate, including the email addresses and URIs that a signer may add. */
 function namesOf(certificate: Certificate): AllNames {
   const all = sequenceIn(extensionOf(certificate, oid.alternativeNames))
   const textsOf = (tag: number): string[] =>
     all.filter((name) => name.tag === tag).map(({ content }) => Buffer.from(content).toString('latin1'))
-  return { ...certificate, emails: textsOf(0x81), uris: textsOf(0x86) }
+  return { ...certificate, emails: textsOf(tags.email), uris: textsOf(tags.uri) }
 }
 
 function extensionOf(certificate: Certificate, identifier: string): Uint8Array | undefined {
@@ -167,6 +177,10 @@ function numberIn(certificate: Certificate, identifier: string, tag: number): nu
   return field === undefined ? Infinity : Number.parseInt(hexOf(field), 16)
 }
 
+/** The DER tags of fields in the extensions. */
+const tags = { pathLength: 0x02, requireExplicitPolicy: 0x80, email: 0x81, uri: 0x86 }
+
+/** The object identifiers of extensions, as DER in hex. */
 const oid = {
   alternativeNames: '551d11',
   basicConstraints: '551d13',

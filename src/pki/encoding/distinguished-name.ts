@@ -1,5 +1,5 @@
 import type { Subject } from '#inventory/model.ts'
-import { hexOf, fieldsOf, elements, type Element } from './der.ts'
+import { hexOf, fieldsOf, elements, type DerElement } from './der.ts'
 
 export type DistinguishedName = Subject & { cn?: string | undefined }
 
@@ -28,8 +28,9 @@ const fieldOf: Record<string, keyof DistinguishedName> = {
   '550407': 'locality',
 }
 
-function textOf({ tag, content }: Element): string {
+function textOf({ tag, content }: DerElement): string {
   const bytes = Buffer.from(content)
+  // UTF8String.
   if (tag === 0x0c) return bytes.toString('utf8')
   // BMPString: two bytes for each character, the high byte first. An odd last byte is ignored.
   return tag === 0x1e

@@ -7,7 +7,7 @@ import { signingAlgorithm, type SigningAlgorithm } from '../keys.ts'
 
 export type Library = typeof import('@peculiar/x509')
 
-/** Loaded only to create certificates, because it is slow and most runs only read them. */
+/** Loads @peculiar/x509. That is slow, and only needed to create certificates, while most runs only read them. */
 export async function library(): Promise<Library> {
   // The library calls Reflect.getMetadata while it loads.
   await import('reflect-metadata/lite')
@@ -25,7 +25,7 @@ export async function signing(key: KeyObject): Promise<Signing> {
 }
 
 /** The attributes from the most general to the common name, each value exactly as given. */
-export function nameOf(x509: Library, name: DistinguishedName): Name {
+export function x509Name(x509: Library, name: DistinguishedName): Name {
   const attributes: [string, object | undefined][] = [
     ['C', name.country === undefined ? undefined : { printableString: name.country }],
     ['ST', utf8(name.province)],

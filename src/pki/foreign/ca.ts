@@ -21,6 +21,7 @@ export function foreignCa(certificates: readonly Certificate[], keyObject: KeyOb
   }
   const reason = problem(certificate, now)
   if (reason === undefined) {
+    // Throws if the type of the key is not supported.
     signingAlgorithm(keyObject)
     return { certificate, key }
   }

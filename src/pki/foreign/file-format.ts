@@ -1,16 +1,16 @@
 import { usageError, type DeployError } from '#base/errors.ts'
 
-/** OpenSSL reads no PEM whose lines are indented, as they are in a YAML file, or end as on an old Macintosh. */
+/** Removes indentation, as from a YAML file, and normalises line ends. OpenSSL cannot read such PEM otherwise. */
 export function withPlainLines(pem: string): string {
   return pem.replaceAll(/\r\n?/g, '\n').replaceAll(/^[ \t]+/gm, '')
 }
 
 /** Says what a file is instead of a certificate or private key, and how to get one out of it. */
 export function notReadable(file: string, bytes: Uint8Array, expected: 'certificate' | 'private key'): DeployError {
-  const found = formatOf(bytes, file, expected)
+  const detectedFormat = formatOf(bytes, file, expected)
   return usageError(
-    `${file} contains no ${expected} in PEM or DER${found === undefined ? '' : `: it is ${found.is}`}`,
-    found?.next ?? [],
+    `${file} contains no ${expected} in PEM or DER${detectedFormat === undefined ? '' : `: it is ${detectedFormat.is}`}`,
+    detectedFormat?.next ?? [],
   )
 }
 

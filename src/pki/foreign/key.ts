@@ -1,10 +1,13 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto'
 
 import type { Secret } from '#base/secret.ts'
-import { wrongPassphrase } from '../wrong-passphrase.ts'
+import { wrongCaPassphrase } from '../wrong-passphrase.ts'
 import { notReadable, withPlainLines } from './file-format.ts'
 
-/** Reads the first PEM key, or a DER key, from another tool's file. Asks for the passphrase only if it is needed. */
+/**
+ * Reads the first PEM key, or a DER key, from another tool's file. `pem` has the bytes of the file as Latin-1, in
+ * either format. Asks for the passphrase only if it is needed.
+ */
 export async function readForeignKey(
   pem: Secret,
   { file, passphrase }: { file: string; passphrase: () => Promise<Secret> },
@@ -21,16 +24,19 @@ export async function readForeignKey(
     if (key === undefined) throw notReadable(file, Buffer.from(block), 'private key')
     return key
   }
-  const typed = await passphrase()
-  const key = await decrypted(block, typed.reveal())
+  const secret = await passphrase()
+  const key = await decrypted(block, secret.reveal())
   if (key !== undefined) return key
-  throw wrongPassphrase(typed, `it does not open ${file}, or the encryption of the key is not supported`)
+  throw wrongCaPassphrase(secret, `it does not open ${file}, or the encryption of the key is not supported`)
 }
 
-/** The text around it may be a certificate, curve parameters or `openssl`'s notes. */
+/** Matches a PEM private key among other text, such as a certificate, curve parameters or `openssl`'s notes. */
 const privateKey = /-----BEGIN ((?:[A-Z0-9]+ )*PRIVATE KEY)-----[^-]+(?:-[^-]+)*?-----END \1-----/
 
-/** An encrypted PKCS#8 key begins with two sequences and an algorithm of PKCS#5 or PKCS#12. */
+/**
+ * Wraps an encrypted PKCS#8 key from DER in PEM. Such a key begins with two sequences and an algorithm of PKCS#5 or
+ * PKCS#12.
+ */
 function encryptedDerAsPem(bytes: string): string | undefined {
   const der = Buffer.from(bytes, 'latin1')
   if (!/^(30([0-7].|81..|82....)){2}06..2a864886f70d01(05|0c01)/.test(der.toString('hex', 0, 32))) return undefined
@@ -68,7 +74,7 @@ export function pkcs8(bytes: string): KeyObject {
   return createPrivateKey({ key: Buffer.from(bytes, 'latin1'), format: 'der', type: 'pkcs8' })
 }
 
-/** Drops the cause of a failure, because nothing about a key may get into a log. */
+/** Returns undefined if `work` throws. The error is dropped, because nothing about a key may get into a log. */
 function attempt<T>(work: () => T): T | undefined {
   try {
     return work()

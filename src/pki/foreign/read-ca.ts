@@ -18,21 +18,21 @@ export type CaSource = { cert: string; key: string } | { p12: string }
 /** Reads and checks the CA. Calls `passphrase` only if a file is encrypted. */
 export async function readForeignCa(source: CaSource, now: Date, passphrase: () => Promise<Secret>): Promise<KeyPair> {
   if ('p12' in source) {
-    const { certificates, keys } = await readPkcs12(await bytesOf(source.p12), { file: source.p12, passphrase })
+    const { certificates, keys } = await readPkcs12(await readBytes(source.p12), { file: source.p12, passphrase })
     const [key, ...more] = keys
     if (key === undefined || more.length > 0)
       throw usageError(`${source.p12} contains ${keys.length} private keys instead of one`)
     return foreignCa(certificates, key, now)
   }
-  const certificates = certificatesIn(await bytesOf(source.cert), source.cert)
-  const pem = new Secret((await bytesOf(source.key)).toString('latin1'))
+  const certificates = certificatesIn(await readBytes(source.cert), source.cert)
+  const pem = new Secret((await readBytes(source.key)).toString('latin1'))
   return foreignCa(certificates, await readForeignKey(pem, { file: source.key, passphrase }), now)
 }
 
-/** Even the revocation lists of large companies are smaller. */
+/** The size limit for imported files. Even the revocation lists of large companies are smaller. */
 const limit = { what: 'a certificate, a key or a revocation list', maxMiB: 64 }
 
-async function bytesOf(path: string): Promise<Buffer> {
+async function readBytes(path: string): Promise<Buffer> {
   const unreadable = (cause: unknown): never => {
     if (cause instanceof DeployError) throw cause
     const answered = cause instanceof Error ? cause.message : String(cause)
@@ -52,7 +52,7 @@ function certificatesIn(bytes: Buffer, path: string): Certificate[] {
 
 /** Reads the certificates that this CA revoked before its import: they stay revoked. Refuses the list of another CA. */
 export async function readForeignCrl(path: string, ca: Certificate): Promise<Revocation[]> {
-  const crl = readCrl(await bytesOf(path), path)
+  const crl = readCrl(await readBytes(path), path)
   if (await crlSignedBy(crl.der, ca)) return crl.revoked
   throw usageError(`${path} is the revocation list of another CA, not of "${ca.subject}"`)
 }

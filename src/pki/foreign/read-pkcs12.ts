@@ -5,7 +5,7 @@ import type { asn1 } from 'node-forge'
 import { usageError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
-import { wrongPassphrase } from '../wrong-passphrase.ts'
+import { wrongCaPassphrase } from '../wrong-passphrase.ts'
 import { pkcs8 } from './key.ts'
 
 type Forge = typeof import('node-forge')
@@ -22,11 +22,11 @@ export async function readPkcs12(
 ): Promise<Pkcs12> {
   const { default: forge } = await import('node-forge')
   const der = parse(forge, bytes, file)
-  const open = (older: string, pbes2: string): Pkcs12 | undefined => {
+  const open = (forMacAndOlderCiphers: string, forPbes2: string): Pkcs12 | undefined => {
     try {
       return contents(
         forge,
-        withPbes2Passphrase(forge, pbes2, () => forge.pkcs12.pkcs12FromAsn1(der, older)),
+        withPbes2Passphrase(forge, forPbes2, () => forge.pkcs12.pkcs12FromAsn1(der, forMacAndOlderCiphers)),
       )
     } catch {
       // The final error has no cause, because nothing about a key may get into a log.
@@ -36,16 +36,20 @@ export async function readPkcs12(
   const unprotected = open('', '')
   if (unprotected !== undefined) return unprotected
   const secret = await passphrase()
-  const typed = secret.reveal()
-  const utf8 = forge.util.encodeUtf8(typed)
-  // PBES2 takes UTF-8, and the MAC and older algorithms take UTF-16. OpenSSL before 1.1 made its UTF-16 of the bytes of
-  // UTF-8, and node-forge gives PBES2 Latin-1.
-  const opened = open(typed, utf8) ?? (utf8 === typed ? undefined : (open(utf8, utf8) ?? open(typed, typed)))
+  const text = secret.reveal()
+  const utf8 = forge.util.encodeUtf8(text)
+  // Try the encodings of the passphrase that tools use. By the standard, PBES2 takes UTF-8, while the MAC and older
+  // algorithms take UTF-16. OpenSSL before 1.1 built that UTF-16 from the UTF-8 bytes, and node-forge gives PBES2
+  // Latin-1.
+  const opened = open(text, utf8) ?? (utf8 === text ? undefined : (open(utf8, utf8) ?? open(text, text)))
   if (opened !== undefined) return opened
-  throw wrongPassphrase(secret, `it does not open ${file}, or the encryption of the file is not supported`)
+  throw wrongCaPassphrase(secret, `it does not open ${file}, or the encryption of the file is not supported`)
 }
 
-/** The library takes one passphrase for a whole file, whose parts may use different algorithms. */
+/**
+ * Makes node-forge use another encoding of the passphrase for PBES2 during `read`. It takes one passphrase for a whole
+ * file, but the file's parts may use different algorithms.
+ */
 function withPbes2Passphrase<T>(forge: Forge, passphrase: string, read: () => T): T {
   const { pbe } = forge.pki as unknown as { pbe: { getCipherForPBES2: (...args: unknown[]) => unknown } }
   const original = pbe.getCipherForPBES2

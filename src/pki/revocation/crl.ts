@@ -44,8 +44,11 @@ export async function makeCrl(ca: KeyPair, request: CrlRequest): Promise<Uint8Ar
 
 export async function crlSignedBy(der: Uint8Array, ca: Certificate): Promise<boolean> {
   const x509 = await library()
-  const [crl, issuer] = [new x509.X509Crl(der), new x509.X509Certificate(ca.pem)]
-  return crl.issuer === issuer.subject && (await crl.verify({ publicKey: issuer }))
+  // The parser's default limits end at about 1,400 entries. No list has more elements than bytes.
+  const crl = new x509.X509Crl(der, { berOptions: { maxNodes: der.length, maxContentLength: der.length } })
+  const issuer = new x509.X509Certificate(ca.pem)
+  // Given the certificate instead of its key, the library would verify with the algorithm that signed the certificate.
+  return crl.issuer === issuer.subject && (await crl.verify({ publicKey: issuer.publicKey }))
 }
 
 const crlNumber = '2.5.29.20'

@@ -1,6 +1,6 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { canonicalSerial } from '../certificate.ts'
-import { hexOf, signedFields, elements, type Element } from '../encoding/der.ts'
+import { hexOf, signedFields, elements, type DerElement } from '../encoding/der.ts'
 import type { Revocation } from '../state.ts'
 import { revocationReasons, type RevocationReason } from './reasons.ts'
 
@@ -13,7 +13,10 @@ export interface Crl {
   revoked: Revocation[]
 }
 
-/** PEM or DER. */
+/**
+ * Parses a CRL in PEM or DER.
+ * Not @peculiar/asn1-x509: it would add 30 ms to each `status` and `up`, and 260 ms if the list has 2,000 entries.
+ */
 export function readCrl(source: Uint8Array, file?: string): Crl {
   const der = fromPem(source) ?? source
   try {
@@ -25,6 +28,7 @@ export function readCrl(source: Uint8Array, file?: string): Crl {
 }
 
 const tag = { sequence: 0x30, integer: 0x02, enumerated: 0x0a, utcTime: 0x17, generalizedTime: 0x18 }
+/** The object identifier of the extension with the reason, as DER in hex. */
 const reasonCode = '551d15'
 
 function parse(der: Uint8Array): Crl {
@@ -37,7 +41,7 @@ function parse(der: Uint8Array): Crl {
   return { der, thisUpdate, ...(nextUpdate && { nextUpdate }), revoked: entries.map(revocation) }
 }
 
-function revocation(entry: Element): Revocation {
+function revocation(entry: DerElement): Revocation {
   const [serial, time, extensions] = elements(entry.content)
   if (serial?.tag !== tag.integer || time === undefined) throw new RangeError('an entry without serial or time')
   return {
@@ -48,7 +52,7 @@ function revocation(entry: Element): Revocation {
 }
 
 /** Reasons that etcd-deploy does not use, such as `certificateHold`, are read as unspecified. */
-function reasonOf(extensions: Element | undefined): RevocationReason {
+function reasonOf(extensions: DerElement | undefined): RevocationReason {
   for (const extension of elements(extensions?.content)) {
     const [oid, value] = elements(extension.content)
     if (hexOf(oid) !== reasonCode) continue
@@ -60,14 +64,15 @@ function reasonOf(extensions: Element | undefined): RevocationReason {
   return 'unspecified'
 }
 
-function isTime({ tag: is }: Element): boolean {
-  return is === tag.utcTime || is === tag.generalizedTime
+function isTime({ tag: elementTag }: DerElement): boolean {
+  return elementTag === tag.utcTime || elementTag === tag.generalizedTime
 }
 
 /** `YYMMDDHHMMSSZ`, or the same with a year of four digits. */
-function timeOf({ tag: is, content }: Element): Date {
+function timeOf({ tag: elementTag, content }: DerElement): Date {
   const text = Buffer.from(content).toString('latin1')
-  const full = is === tag.utcTime ? `${Number(text.slice(0, 2)) < 50 ? '20' : '19'}${text}` : text
+  // RFC 5280: a two-digit year below 50 is in the 21st century.
+  const full = elementTag === tag.utcTime ? `${Number(text.slice(0, 2)) < 50 ? '20' : '19'}${text}` : text
   const [, year, month, day, hour, minute, second] = /^(\d{4})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)Z$/.exec(full) ?? []
   const time = new Date(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`)
   if (Number.isNaN(time.getTime())) throw new RangeError('invalid time')

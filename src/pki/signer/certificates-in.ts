@@ -1,16 +1,16 @@
 import { withoutUtf16 } from '#base/text-file.ts'
 import { readCertificate, type Certificate } from '../certificate.ts'
-import { elements, encode, hexOf, sequenceIn } from '../encoding/der.ts'
+import { elements, encodeDer, hexOf, sequenceIn } from '../encoding/der.ts'
 
-/** No certificate with its chain is larger. */
-export const mostAnswerBytes = 2 ** 20
+/** The size limit for a signer's answer. No certificate with its chain is larger. */
+export const maxSignerAnswerBytes = 2 ** 20
 
 /**
  * Finds the certificates in what a CA has returned: X.509 or PKCS#7, as DER, PEM or bare Base64, in UTF-8 or UTF-16.
  * PEM may be inside JSON, as cfssl and Vault print it, or quoted in an e-mail. Returns none if the bytes are something
  * else.
  */
-export function certificatesIn(bytes: Buffer): Certificate[] {
+export function parseSignerCertificates(bytes: Buffer): Certificate[] {
   const binary = fromDer(bytes)
   if (binary.length > 0) return binary
   const text = withoutUtf16(bytes)
@@ -24,13 +24,14 @@ export function certificatesIn(bytes: Buffer): Certificate[] {
   return [...new Map(all.map((certificate) => [certificate.fingerprint, certificate])).values()]
 }
 
+/** Not @peculiar/asn1-cms: the callers cannot await its import, and loading it always would add 30 ms to each command. */
 function fromDer(der: Uint8Array): Certificate[] {
   if (der[0] !== sequenceTag) return []
   try {
     const [type, content] = sequenceIn(der)
     if (hexOf(type) !== signedData) return [readCertificate(der)]
     const set = sequenceIn(content?.content).find(({ tag }) => tag === certificatesTag)
-    return elements(set?.content).map((each) => readCertificate(encode(each.tag, each.content)))
+    return elements(set?.content).map((each) => readCertificate(encodeDer(each.tag, each.content)))
   } catch {
     return []
   }

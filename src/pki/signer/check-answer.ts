@@ -1,21 +1,30 @@
 import { DeployError } from '#base/errors.ts'
 import { hasSignatureOf, type Certificate } from '../certificate.ts'
 import { parserFlaws, unsupportedExtensions, unsupportedSignature } from '../checks/go-parser.ts'
-import { addedByChain, rejectionsOf, untolerated, type Rejection, type Tolerates } from '../checks/verify-leaf.ts'
+import {
+  rejectionsAddedByChain,
+  rejectionsOf,
+  untolerated,
+  type CertificateRejection,
+  type Tolerates,
+} from '../checks/verify-leaf.ts'
 import type { LeafKind } from '../leaf.ts'
-import { labelOf, type Requested } from './request.ts'
+import { requestLabel, type Requested } from './request.ts'
 
-/** What is wrong with the answer of a signer, and what to change there. */
+/** What is wrong with a certificate (`is`), and what the user should change (`next`). */
 interface Fault {
   is: string
   next: string
 }
 
+/** The request and the circumstances with which the answer of a signer is compared. */
 export interface AnswerCheck {
   name: string
   kind: LeafKind
   requested: Requested
+  /** The signer's CA, and the CAs above it. */
   ca: { certificate: Certificate; chain?: readonly Certificate[] | undefined }
+  /** Whether this cluster is known to work with a flaw that only some releases or clients reject. */
   tolerates: Tolerates
   /** Whether another certificate of this cluster has this serial number. */
   isTaken: (serial: string) => boolean
@@ -25,7 +34,10 @@ export interface AnswerCheck {
 /** A signer's clock may be this far ahead: the run waits until the certificate is valid. */
 export const longestWaitMs = 60_000
 
-/** Throws unless members and clients can use the certificate. The caller has found it by the key of the request. */
+/**
+ * Checks an "answer": the certificate that an external CA, the signer, has returned for a request. Throws unless
+ * members and clients can use it. The caller has checked already that it has the request's public key.
+ */
 export function refuseUnfitAnswer(answer: Certificate, check: AnswerCheck, source = 'the signer'): void {
   const faults = [
     ...chainFaults(answer, check),
@@ -37,27 +49,27 @@ export function refuseUnfitAnswer(answer: Certificate, check: AnswerCheck, sourc
   if (faults.length === 0) return
   throw new DeployError({
     code: 'signer-answer-unfit',
-    message: `the certificate for ${labelOf(check)} from ${source} cannot be used`,
+    message: `the certificate for ${requestLabel(check)} from ${source} cannot be used`,
     answered: faults.map(({ is }) => is).join('\n'),
     next: [...new Set(faults.map(({ next }) => next))],
   })
 }
 
 /** The next steps if a CA above the signer rejects server certificates. */
-export function chainAdvice({ forbidden }: Rejection): string {
-  const without =
+export function chainAdvice({ forbidden }: CertificateRejection): string {
+  const trustIssuingCa =
     'remove the CAs above the issuing one from tls.signer.ca, and let all clients trust the issuing CA itself'
   return forbidden === undefined
-    ? `use a signer with another chain; or ${without}`
-    : `to request fewer names, set tls.signer.names: 'needed'; or ${without}`
+    ? `use a signer with another chain; or ${trustIssuingCa}`
+    : `to request fewer names, set tls.signer.names: 'needed'; or ${trustIssuingCa}`
 }
 
 function chainFaults(answer: Certificate, { ca, kind, requested, tolerates }: AnswerCheck): Fault[] {
   const { subject } = ca.certificate
   const isSigned = hasSignatureOf(answer, ca.certificate)
   // OpenSSL finds no issuer for a certificate with a broken or repeated extension.
-  const broken = isSigned ? [] : parserFlaws(answer)
-  if (broken.length > 0) return broken.map((flaw) => ({ is: `it ${flaw}`, next: profileAdvice(answer) }))
+  const flaws = isSigned ? [] : parserFlaws(answer)
+  if (flaws.length > 0) return flaws.map((flaw) => ({ is: `it ${flaw}`, next: profileAdvice(answer) }))
   if (!isSigned)
     return [
       {
@@ -65,12 +77,15 @@ function chainFaults(answer: Certificate, { ca, kind, requested, tolerates }: An
         next: 'set tls.signer.ca to the CA that signs directly, not to a root above it; or let that CA sign',
       },
     ]
-  const own = rejectionsOf({ ...answer, usages: requested.usages }, [ca.certificate])
-  const above =
-    kind === 'server' ? addedByChain((path) => rejectionsOf({ ...answer, usages: ['serverAuth'] }, path), ca) : []
+  const leafRejections = rejectionsOf({ ...answer, usages: requested.usages }, [ca.certificate])
+  // Clients may verify a server certificate up to the root, so the CAs above the signer must allow it too.
+  const rejectionsFromHigherCas =
+    kind === 'server'
+      ? rejectionsAddedByChain((path) => rejectionsOf({ ...answer, usages: ['serverAuth'] }, path), ca)
+      : []
   return [
-    ...untolerated(own, tolerates).map(({ reason }) => ({ is: reason, next: profileAdvice(answer) })),
-    ...untolerated(above, tolerates).map((each) => ({ is: each.reason, next: chainAdvice(each) })),
+    ...untolerated(leafRejections, tolerates).map(({ reason }) => ({ is: reason, next: profileAdvice(answer) })),
+    ...untolerated(rejectionsFromHigherCas, tolerates).map((each) => ({ is: each.reason, next: chainAdvice(each) })),
     ...(answer.isCa ? [{ is: 'it is a CA', next: "in the signer's profile, set CA:FALSE" }] : []),
   ]
 }
@@ -84,22 +99,23 @@ function profileAdvice(answer: Certificate): string {
 }
 
 function nameFaults(answer: Certificate, { requested }: AnswerCheck): Fault[] {
-  const present = [...answer.dnsNames.map((name) => name.toLowerCase()), ...answer.ipAddresses]
-  const dropped = [...requested.dnsNames, ...requested.ipAddresses].filter((name) => !present.includes(name))
-  const names = {
+  const answeredNames = [...answer.dnsNames.map((name) => name.toLowerCase()), ...answer.ipAddresses]
+  const dropped = [...requested.dnsNames, ...requested.ipAddresses].filter((name) => !answeredNames.includes(name))
+  const droppedNamesFault = {
     is: `it does not name ${dropped.join(', ')}`,
     next: "let the signer's profile copy all DNS names and IP addresses of the request; to request fewer, set tls.signer.names: 'needed'",
   }
   const quoted = (cn: string | undefined): string => (cn === undefined ? 'none' : `"${cn}"`)
-  const cn = {
+  const cnFault = {
     is: `its common name is ${quoted(answer.name.cn)} instead of ${quoted(requested.cn)}`,
     next: "let the signer's profile take the subject from the request: etcd identifies users and members by the common name",
   }
-  // The signer must never set the common name to root, which has all permissions. Go uses the last of several names.
-  const isOther = requested.keepsCn
+  // If etcd does not read the common name (`keepsCn` is false), the signer may change it, but never to root, which has
+  // all permissions. If a subject has several common names, Go uses the last.
+  const hasWrongCn = requested.keepsCn
     ? answer.name.cn !== requested.cn
     : answer.name.cn?.split(', ').at(-1) === 'root' && requested.cn !== 'root'
-  return [...(dropped.length > 0 ? [names] : []), ...(isOther ? [cn] : [])]
+  return [...(dropped.length > 0 ? [droppedNamesFault] : []), ...(hasWrongCn ? [cnFault] : [])]
 }
 
 function usageFaults({ usages }: Certificate, { kind, requested }: AnswerCheck): Fault[] {
@@ -136,7 +152,10 @@ function dateFaults({ notBefore, notAfter }: Certificate, now: Date): Fault[] {
   ]
 }
 
-/** etcd looks only at serial numbers in a revocation list, whichever CA has signed. */
+/**
+ * Rejects a serial that another certificate of the cluster has. etcd compares only serials with the revocation list,
+ * whichever CA has signed.
+ */
 function serialFaults({ serial }: Certificate, check: AnswerCheck): Fault[] {
   if (!check.isTaken(serial)) return []
   return [

@@ -5,7 +5,7 @@ import type { StorableCa } from '../files.ts'
 import type { Authority } from '../state.ts'
 import { readCertificateFile } from './read-file.ts'
 
-/** A CA that keeps its key. Members trust only `certificate`. */
+/** The CA of an external signer, whose key `pki/` does not have. Members trust only `certificate`. */
 export interface IssuingCa {
   certificate: Certificate
   /** The CAs above it, as far as the user's file has them. Only clients get these. */
@@ -37,7 +37,7 @@ export function signerCas(signer: Signer | undefined): (StorableCa & Pick<Author
   return signer === undefined ? [] : [{ ...issuingCaOf(signer), key: undefined, kinds: signer.for, isSigner: true }]
 }
 
-/** A run must see one CA, even if the file changes meanwhile. */
+/** Caches each signer's CA, so that a run sees the same one even if the file changes meanwhile. */
 const known = new WeakMap<Signer, IssuingCa>()
 
 function lowestOf(all: readonly Certificate[], path: string): IssuingCa {

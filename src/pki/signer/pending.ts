@@ -6,11 +6,15 @@ import { readCertificate, type Certificate } from '../certificate.ts'
 import type { Changed, Contents } from '../contents.ts'
 import { fileName, load } from '../files.ts'
 import type { LeafKind } from '../leaf.ts'
-import type { Files } from '../publish.ts'
+import type { PkiFiles } from '../publish.ts'
 import type { State } from '../state.ts'
 import type { Requested } from './request.ts'
 
-/** A request whose certificate is not in use yet. Its key stays in `pki/`, so the answer may take weeks. */
+/**
+ * A certificate request (CSR) to an external CA, whose certificate is not in use yet. Its key stays in `pki/`, so the
+ * CA's answer, the signed certificate, may take weeks. Each change of `pki/` writes a new numbered directory, a
+ * revision.
+ */
 export interface PendingRequest {
   name: string
   kind: LeafKind
@@ -46,7 +50,7 @@ export function loadRequest(folder: string, pending: PendingRequest): string {
   return load(join(folder, String(pending.revision), `${requestPath(pending)}.csr`))
 }
 
-/** An answer that has expired while it waited counts as none. */
+/** The stored answer to a request. One that has expired while it waited counts as none. */
 export function loadAnswer(folder: string, pending: PendingRequest): Certificate | undefined {
   if (pending.answer === undefined) return undefined
   const certificate = readCertificate(load(join(folder, String(pending.answer), answerPath(pending))))
@@ -60,7 +64,7 @@ export function addRequests(
   replaced: readonly PendingRequest[],
 ): Changed<undefined> {
   const revision = contents.state.revision + 1
-  const files: Files = {}
+  const files: PkiFiles = {}
   const entries = added.map(({ key, request, certificate, ...about }): PendingRequest => {
     const entry = { ...about, revision, ...(certificate && { answer: revision }) }
     files[`${requestPath(entry)}.key`] = key
@@ -74,16 +78,18 @@ export function addRequests(
 }
 
 export function addAnswers(contents: Contents, answers: ReadonlyMap<PendingRequest, Certificate>): Changed<undefined> {
-  const answer = contents.state.revision + 1
+  const revision = contents.state.revision + 1
   const files = Object.fromEntries([...answers].map(([pending, { pem }]) => [answerPath(pending), pem]))
-  const requests = (contents.state.requests ?? []).map((each) => (answers.has(each) ? { ...each, answer } : each))
+  const requests = (contents.state.requests ?? []).map((each) =>
+    answers.has(each) ? { ...each, answer: revision } : each,
+  )
   return { contents: { ...contents, state: { ...contents.state, requests } }, files, result: undefined }
 }
 
-/** Without requests, the state has no such key. */
-export function withoutRequests(state: State, gone: readonly PendingRequest[]): State {
+/** Removes these requests from the state, and the key `requests` with the last one. */
+export function withoutRequests(state: State, finished: readonly PendingRequest[]): State {
   const { requests = [], ...rest } = state
-  const others = requests.filter((each) => !gone.includes(each))
+  const others = requests.filter((each) => !finished.includes(each))
   return others.length === 0 ? rest : { ...state, requests: others }
 }
 

@@ -3,12 +3,12 @@ import { readFileSync, statSync } from 'node:fs'
 import { DeployError, exitCode, usageError } from '#base/errors.ts'
 import { withoutUtf16 } from '#base/text-file.ts'
 import type { Certificate } from '../certificate.ts'
-import { certificatesIn, mostAnswerBytes } from './certificates-in.ts'
+import { parseSignerCertificates, maxSignerAnswerBytes } from './certificates-in.ts'
 
 /** Reads the certificates in a file that a CA has handed out. Throws if it has none. */
 export function readCertificateFile(path: string): Certificate[] {
-  const bytes = bytesOf(path)
-  const certificates = certificatesIn(bytes)
+  const bytes = readBytes(path)
+  const certificates = parseSignerCertificates(bytes)
   if (certificates.length > 0) return certificates
   throw usageError(
     `${path} contains no certificate in PEM, DER or PKCS#7${insteadOf(withoutUtf16(bytes).toString('latin1'))}`,
@@ -16,11 +16,11 @@ export function readCertificateFile(path: string): Certificate[] {
   )
 }
 
-function bytesOf(path: string): Buffer {
+function readBytes(path: string): Buffer {
   try {
     const stats = statSync(path)
     if (!stats.isFile()) throw new Error('it is not a regular file')
-    if (stats.size > mostAnswerBytes) throw new Error('it has more than 1 MiB, too much for a certificate')
+    if (stats.size > maxSignerAnswerBytes) throw new Error('it has more than 1 MiB, too much for a certificate')
     return readFileSync(path)
   } catch (cause) {
     const answered = cause instanceof Error ? cause.message : String(cause)

@@ -1,11 +1,11 @@
 import { createPublicKey } from 'node:crypto'
 
 import type { Secret } from '#base/secret.ts'
-import { library, nameOf, signing } from '../encoding/x509.ts'
+import { library, x509Name, signing } from '../encoding/x509.ts'
 import { keyPem, makeKey } from '../keys.ts'
 import { usagesOf, type LeafKind, type LeafRequest } from '../leaf.ts'
 
-/** A certificate to get from a signer. */
+/** A certificate to get from a signer, which is an external CA. */
 export type WantedLeaf = Omit<LeafRequest, 'notBefore'> & {
   name: string
   /** The only common names that members admit. */
@@ -20,8 +20,9 @@ export type Requested = Pick<LeafRequest, 'cn' | 'subject' | 'key' | 'dnsNames' 
 }
 
 /**
- * `kinds` lists all kinds that this signer signs. If members do not admit its certificates as clients, the gateway does
- * not use the server certificate, which then needs only `serverAuth`.
+ * Returns the content of the request for a certificate. `kinds` lists all kinds that this signer signs. A server
+ * certificate normally needs `clientAuth` too, because etcd's JSON gateway connects to its own member with it. If the
+ * signer signs no clients, the gateway does not use that certificate, so `serverAuth` is enough.
  */
 export function requestedOf(wanted: WantedLeaf, kinds: readonly LeafKind[]): Requested {
   const { kind, cn, subject, key, dnsNames, ipAddresses, allowedCns } = wanted
@@ -29,14 +30,16 @@ export function requestedOf(wanted: WantedLeaf, kinds: readonly LeafKind[]): Req
   return { cn, subject, key, dnsNames, ipAddresses, usages, keepsCn: kind === 'client' || allowedCns !== undefined }
 }
 
-/** Whether a certificate for the request `made` also serves as one for `wanted`. */
-export function covers(made: Requested, wanted: Requested): boolean {
+/** Whether a certificate for the request `existing` also serves as one for `wanted`. */
+export function requestCovers(existing: Requested, wanted: Requested): boolean {
   const subjectText = ({ subject }: Requested): string => Object.entries(subject).map(String).toSorted().join('\n')
   return (
-    made.cn === wanted.cn &&
-    made.key === wanted.key &&
-    subjectText(made) === subjectText(wanted) &&
-    (['dnsNames', 'ipAddresses', 'usages'] as const).every((of) => wanted[of].every((each) => made[of].includes(each)))
+    existing.cn === wanted.cn &&
+    existing.key === wanted.key &&
+    subjectText(existing) === subjectText(wanted) &&
+    (['dnsNames', 'ipAddresses', 'usages'] as const).every((field) =>
+      wanted[field].every((each) => existing[field].includes(each)),
+    )
   )
 }
 
@@ -51,8 +54,8 @@ export async function makeRequest(requested: Requested): Promise<{ key: Secret; 
   const { digitalSignature, keyEncipherment } = x509.KeyUsageFlags
   const keyUsage = requested.key.startsWith('rsa') ? digitalSignature | keyEncipherment : digitalSignature
   const usages = requested.usages as ('serverAuth' | 'clientAuth')[]
-  const made = await x509.Pkcs10CertificateRequestGenerator.create({
-    name: nameOf(x509, { ...requested.subject, cn: requested.cn }),
+  const generated = await x509.Pkcs10CertificateRequestGenerator.create({
+    name: x509Name(x509, { ...requested.subject, cn: requested.cn }),
     keys: { privateKey: signingKey, publicKey: createPublicKey(key).toCryptoKey(signingAlgorithm, true, ['verify']) },
     signingAlgorithm,
     extensions: [
@@ -61,10 +64,10 @@ export async function makeRequest(requested: Requested): Promise<{ key: Secret; 
       ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
     ],
   })
-  return { key: keyPem(key), request: `${made.toString('pem')}\n` }
+  return { key: keyPem(key), request: `${generated.toString('pem')}\n` }
 }
 
 /** `node1 (server)`. */
-export function labelOf({ name, kind }: { name: string; kind: LeafKind }): string {
+export function requestLabel({ name, kind }: { name: string; kind: LeafKind }): string {
   return `${name} (${kind})`
 }

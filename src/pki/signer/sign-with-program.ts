@@ -2,12 +2,12 @@ import { DeployError } from '#base/errors.ts'
 import type { KeyPair } from '../ca.ts'
 import { matchesKey, type Certificate } from '../certificate.ts'
 import { refuseUnfitAnswer, type AnswerCheck } from './check-answer.ts'
-import { labelOf, makeRequest, type WantedLeaf } from './request.ts'
-import { runSigner, type Program } from './run-program.ts'
+import { requestLabel, makeRequest, type WantedLeaf } from './request.ts'
+import { runSigner, type SignerProgram } from './run-program.ts'
 
 /** Makes a key and its request, and returns them with the checked answer of the program. */
 export async function signWithProgram(
-  program: Program,
+  program: SignerProgram,
   wanted: WantedLeaf,
   check: Pick<AnswerCheck, 'requested' | 'ca' | 'tolerates' | 'isTaken'>,
 ): Promise<KeyPair & { request: string }> {
@@ -23,7 +23,7 @@ export async function signWithProgram(
 function ofAnotherKey(wanted: WantedLeaf, returned: readonly Certificate[]): DeployError {
   return new DeployError({
     code: 'signer-answer-unfit',
-    message: `the signer returned no certificate for the key in the request for ${labelOf(wanted)}`,
+    message: `the signer returned no certificate for the key in the request for ${requestLabel(wanted)}`,
     answered: returned.map(({ subject }) => subject).join('\n'),
     next: 'let the signer sign {request}, instead of creating a key of its own: in Vault, use sign instead of issue',
   })

@@ -8,10 +8,14 @@ import type { LeafKind } from '../leaf.ts'
 import { isSignerOf } from '../signer/issuing-ca.ts'
 import type { PkiStore } from '../store.ts'
 
-/** The CAs of one generation that hosts trust, by the kind of certificate that each signs. */
+/**
+ * The CAs of one generation that hosts trust, by the kind of certificate that each signs. Each CA rotation begins a new
+ * generation. This file compares them with `pki/`, the controller's directory of keys, when that is rebuilt from the
+ * hosts.
+ */
 export type TrustedCas = Readonly<Record<LeafKind, Certificate>>
 
-/** All that may let a controller sign with a CA. */
+/** The ways in which a controller can sign with a CA: a stored key, a key from the user, or an external `signer`. */
 export interface KeySources {
   /** The CAs in `pki/`. */
   authorities: readonly StoredCa[]
@@ -30,7 +34,10 @@ export function storedGeneration(cas: TrustedCas, authorities: readonly StoredCa
   )?.generation
 }
 
-/** Adds the new CA of an interrupted takeback to the generations of the hosts, which may not have got it yet. */
+/**
+ * A takeback rebuilds a lost `pki/` from the hosts, and may create a new CA. If it was interrupted, this adds that CA
+ * to the generations of the hosts, which may not have got it yet.
+ */
 export function withPendingCa(generations: readonly TrustedCas[], store: PkiStore | undefined): readonly TrustedCas[] {
   const next = store?.records.isTakingBack === true ? store.next : undefined
   if (store === undefined || next === undefined) return generations
@@ -41,11 +48,14 @@ export function withPendingCa(generations: readonly TrustedCas[], store: PkiStor
   ]
 }
 
-/** The CAs of this generation with which the controller cannot sign. */
+/**
+ * The CAs of this generation with which the controller cannot sign: the user has provided no key, and `pki/` records
+ * the key as lost. If `pki/` lacks the generation, only the external signer's CA needs no key.
+ */
 export function casWithoutKey(cas: TrustedCas, { authorities, given, signer }: KeySources): Certificate[] {
   const generation = storedGeneration(cas, authorities)
   const lacking = leafKinds.filter((kind) => {
-    if (givenKey(cas[kind], given) !== undefined) return false
+    if (providedKeyOf(cas[kind], given) !== undefined) return false
     return generation === undefined
       ? !isSignerOf(signer, cas[kind])
       : authorityFor(authorities, generation, kind)?.hasNoKey === true
@@ -53,6 +63,6 @@ export function casWithoutKey(cas: TrustedCas, { authorities, given, signer }: K
   return [...new Map(lacking.map((kind) => [cas[kind].fingerprint, cas[kind]])).values()]
 }
 
-export function givenKey(ca: Certificate, given: readonly KeyPair[]): Secret | undefined {
-  return given.find(({ certificate }) => isSameCa(certificate, ca))?.key
+export function providedKeyOf(ca: Certificate, providedCas: readonly KeyPair[]): Secret | undefined {
+  return providedCas.find(({ certificate }) => isSameCa(certificate, ca))?.key
 }

@@ -10,7 +10,7 @@ import type { Contents } from '../contents.ts'
 import { clusterFolder, crlFile, leafFiles, stateFile } from '../files.ts'
 import { contentsOf, makeRootOf, newestState, within } from '../folder.ts'
 import { addedCas, withNextCa, type AddedCa, type OwnCa } from '../next-ca.ts'
-import { publish, type Files } from '../publish.ts'
+import { publish, type PkiFiles } from '../publish.ts'
 import { makeCrl } from '../revocation/crl.ts'
 import { withRevoked } from '../revocation/revocations.ts'
 import { isSignerOf, signerCas } from '../signer/issuing-ca.ts'
@@ -18,53 +18,64 @@ import {
   firstState,
   stateText,
   withClosed,
-  type Formed,
+  type RecordedBootstrap,
   type IssuedLeaf,
   type PeerNameStage,
   type Revocation,
   type State,
 } from '../state.ts'
 import type { CrlTimes } from '../store.ts'
-import { givenKey, storedGeneration, type TrustedCas } from './generations.ts'
+import { providedKeyOf, storedGeneration, type TrustedCas } from './generations.ts'
 
+/** A certificate with its key, as read from a host. */
 export type HeldLeaf = KeyPair & Pick<IssuedLeaf, 'name' | 'kind'>
 
-/** What the hosts have of a `pki/` that is lost. */
+/** What the hosts have of a lost `pki/`, the directory with the CAs and certificates of a cluster. */
 export interface HostsPki {
-  /** The oldest first. There are several during a CA rotation. */
+  /** The sets of CAs that the hosts trust, the oldest first. Each CA rotation adds such a generation. */
   generations: readonly TrustedCas[]
-  /** The one of them that has signed most certificates of the members. */
+  /** The generation that has signed most certificates of the members. */
   present: TrustedCas
   leaves: readonly HeldLeaf[]
   revoked: readonly Revocation[]
+  /**
+   * Whether peer certificates have a reserved common name (`issued`), and the peer port admits no other (`required`).
+   */
   peerName: PeerNameStage | undefined
-  formed: Formed
-  /** The times of earlier takebacks. */
+  /** The ID and the token of the running cluster. */
+  formed: RecordedBootstrap
+  /** The times of earlier takebacks, which are rebuilds like this one. */
   takenBack: readonly string[]
 }
 
+/** The input of `rebuildPki`. */
 export interface Rebuild {
   hosts: HostsPki
+  /** The CAs whose keys the user has provided. */
   given: readonly KeyPair[]
   /** The names in `tls.clients`. */
   clients: readonly string[]
   /** Describes the CAs to create. */
-  own: OwnCa
-  /** The hosts will trust a new CA too, which a rotation later leads to. */
+  newCa: OwnCa
+  /**
+   * Whether to create a new CA too, which the hosts will trust beside the present one until a rotation switches to it.
+   */
   addsCa: boolean
   /** RFC 3339. */
   at: string
   crlTimes: CrlTimes
 }
 
+/** One change of `pki/`: the contents after it, and the files that it adds. */
 interface Revision {
   contents: Contents
-  files: Files
+  files: PkiFiles
 }
 
 /**
- * Creates `pki/`, or updates an old one, so that it has the CAs, certificates and revocations of the hosts. A revision
- * has room for one generation, so each is added in its own. Only the last revision changes which CAs are trusted.
+ * Creates `pki/`, or updates an old one, so that it has the CAs, certificates and revocations of the hosts. Each change
+ * of `pki/` is a numbered directory, a revision, with room for one generation of CAs; so each generation is added in
+ * its own. Only the last revision changes which CAs are trusted.
  */
 export async function rebuildPki(
   dir: string,
@@ -73,34 +84,38 @@ export async function rebuildPki(
   passphrase?: Passphrase,
   signer?: Signer,
 ): Promise<void> {
-  const { hosts, own, addsCa } = request
+  const { hosts, newCa, addsCa } = request
   const folder = clusterFolder(dir, cluster)
-  const before = await newestState(dir, cluster)
-  let contents = before === undefined ? emptyContents(cluster) : contentsOf(folder, before)
+  const oldState = await newestState(dir, cluster)
+  let contents = oldState === undefined ? emptyContents(cluster) : contentsOf(folder, oldState)
   const keys = { folder, places: contents.authorities, passphrase }
   const revisions: Revision[] = []
   const append = ({ contents: { state, ...rest }, files }: Revision): void => {
     contents = { ...rest, state: { ...state, revision: state.revision + 1, isTakingBack: true } }
     revisions.push({ contents, files })
   }
-  const numbers = new Map<TrustedCas, number>()
+  const generationNumbers = new Map<TrustedCas, number>()
   for (const cas of hosts.generations) {
-    const stored = storedGeneration(cas, contents.authorities)
-    const generation = stored ?? numberFor(cas, contents)
-    const added = await (stored === undefined
-      ? newAuthorities(cas, { ...own, cluster, generation }, request.given, signer)
+    const storedNumber = storedGeneration(cas, contents.authorities)
+    const generation = storedNumber ?? numberFor(cas, contents)
+    const added = await (storedNumber === undefined
+      ? newAuthorities(cas, { ...newCa, cluster, generation }, request.given, signer)
       : updatedAuthorities(cas, contents, generation, request.given, keys))
     if (added.length > 0) append(await addedCas(contents, added, keys))
-    numbers.set(cas, generation)
+    generationNumbers.set(cas, generation)
   }
-  const issues = numbers.get(hosts.present) ?? 0
-  // A rotation leads from the first trusted generation to the last.
-  const isLast = !addsCa && hosts.present === hosts.generations.at(-1)
-  const trusted = [...new Set([...(isLast ? [] : [issues]), ...numbers.values()])]
-  const taken = withHostsPki({ ...contents, state: { ...contents.state, ca: { issues, trusted } } }, request)
-  const next = addsCa ? await withNextCa(taken.contents, { from: 'new', ...own }, keys, signer) : taken
-  append({ contents: next.contents, files: { ...taken.files, ...next.files, ...(await interimCrl(next, request)) } })
-  await publishAll(folder, revisions, before === undefined)
+  const issuing = generationNumbers.get(hosts.present) ?? 0
+  // A rotation leads from the first trusted generation to the last. So the issuing one goes first, unless it is the
+  // newest, which is the goal of the rotation.
+  const issuesFromNewest = !addsCa && hosts.present === hosts.generations.at(-1)
+  const trusted = [...new Set([...(issuesFromNewest ? [] : [issuing]), ...generationNumbers.values()])]
+  const merged = withHostsPki({ ...contents, state: { ...contents.state, ca: { issues: issuing, trusted } } }, request)
+  const complete = addsCa ? await withNextCa(merged.contents, { from: 'new', ...newCa }, keys, signer) : merged
+  append({
+    contents: complete.contents,
+    files: { ...merged.files, ...complete.files, ...(await interimCrl(complete, request)) },
+  })
+  await publishAll(folder, revisions, oldState === undefined)
 }
 
 function emptyContents(cluster: string): Contents {
@@ -108,36 +123,44 @@ function emptyContents(cluster: string): Contents {
   return { state, authorities: [], leaves: new Map(), crl: new Uint8Array() }
 }
 
-/** Keeps the number in the name of our own CAs, so that no later CA gets the name of an earlier one. */
+/**
+ * The generation number for CAs found on the hosts. It is at least the number in the CA's name, so that no later CA
+ * gets the name of an earlier one.
+ */
 function numberFor({ client }: TrustedCas, { state }: Contents): number {
-  const named = Number(/^etcd CA \S+ (\d{1,4})$/.exec(client.name.cn ?? '')?.[1] ?? 1)
-  return Math.max(named, ...state.authorities.map(({ generation }) => generation + 1))
+  const numberInName = Number(/^etcd CA \S+ (\d{1,4})$/.exec(client.name.cn ?? '')?.[1] ?? 1)
+  return Math.max(numberInName, ...state.authorities.map(({ generation }) => generation + 1))
 }
 
-/** If a signer signs all certificates, the hosts lack the CA that signs the revocation list, and any other will do. */
+/**
+ * The CAs of a generation that `pki/` lacks. The main one signs the revocation list, and is normally the CA of the
+ * client certificates. If those come from an external CA (`signer`), which keeps its key, a new main CA is made.
+ */
 async function newAuthorities(
   cas: TrustedCas,
-  own: Parameters<typeof makeCa>[0],
-  given: readonly KeyPair[],
+  caRequest: Parameters<typeof makeCa>[0],
+  providedCas: readonly KeyPair[],
   signer: Signer | undefined,
 ): Promise<AddedCa[]> {
-  const { generation } = own
-  const signed = leafKinds.filter((kind) => isSignerOf(signer, cas[kind]))
-  const found = (certificate: TrustedCas['client']): AddedCa => {
-    const key = givenKey(certificate, given)
+  const { generation } = caRequest
+  const signerKinds = leafKinds.filter((kind) => isSignerOf(signer, cas[kind]))
+  const adoptCa = (certificate: TrustedCas['client']): AddedCa => {
+    const key = providedKeyOf(certificate, providedCas)
     return { generation, certificate, key, imported: true, ...(key === undefined && { hasNoKey: true }) }
   }
-  const main = signed.includes('client')
-    ? { generation, ...(await makeCa({ ...own, ...ownCaTitle(signed) })) }
-    : found(cas.client)
-  const apart = leafKinds.filter((kind) => !signed.includes(kind) && !isSameCa(cas[kind], main.certificate))
-  const [kind] = signed
+  const main = signerKinds.includes('client')
+    ? { generation, ...(await makeCa({ ...caRequest, ...ownCaTitle(signerKinds) })) }
+    : adoptCa(cas.client)
+  const separateKinds = leafKinds.filter(
+    (kind) => !signerKinds.includes(kind) && !isSameCa(cas[kind], main.certificate),
+  )
+  const [kind] = signerKinds
   return [
     main,
-    ...apart.map((each) => ({ ...found(cas[each]), kinds: [each] })),
+    ...separateKinds.map((each) => ({ ...adoptCa(cas[each]), kinds: [each] })),
     ...(kind === undefined
       ? []
-      : signerCas(signer).map((ca) => ({ ...ca, generation, certificate: cas[kind], kinds: signed }))),
+      : signerCas(signer).map((ca) => ({ ...ca, generation, certificate: cas[kind], kinds: signerKinds }))),
   ]
 }
 
@@ -146,23 +169,23 @@ async function updatedAuthorities(
   cas: TrustedCas,
   { authorities }: Contents,
   generation: number,
-  given: readonly KeyPair[],
+  providedCas: readonly KeyPair[],
   keys: CaKeys,
 ): Promise<AddedCa[]> {
   const updated: AddedCa[] = []
   for (const stored of authorities.filter((ca) => ca.generation === generation)) {
     const { hasNoKey, revision: _, ...ca } = stored
-    const [held = ca.certificate] = kindsOf(authorities, stored).map((kind) => cas[kind])
-    const certificate = held.notAfter > ca.certificate.notAfter ? held : ca.certificate
-    const found = hasNoKey && givenKey(certificate, given)
-    if (found === undefined && certificate === ca.certificate) continue
-    const key = hasNoKey === true || ca.isSigner === true ? found : await openCaKey(keys, stored)
+    const [caOnHosts = ca.certificate] = kindsOf(authorities, stored).map((kind) => cas[kind])
+    const certificate = caOnHosts.notAfter > ca.certificate.notAfter ? caOnHosts : ca.certificate
+    const providedKey = hasNoKey && providedKeyOf(certificate, providedCas)
+    if (providedKey === undefined && certificate === ca.certificate) continue
+    const key = hasNoKey === true || ca.isSigner === true ? providedKey : await openCaKey(keys, stored)
     updated.push({ ...ca, certificate, key, ...(hasNoKey && key === undefined && { hasNoKey }) })
   }
   return updated
 }
 
-/** Adds everything but the CAs. */
+/** Adds the hosts' certificates, revocations and cluster to the store: everything but the CAs. */
 function withHostsPki(contents: Contents, { hosts, clients, at }: Rebuild): Revision {
   const { pause: _, ...before } = contents.state
   const revision = before.revision + 1
@@ -171,30 +194,34 @@ function withHostsPki(contents: Contents, { hosts, clients, at }: Rebuild): Revi
     const entry: IssuedLeaf = {
       name,
       kind,
-      ca: placeOf(leaf, contents),
+      ca: generationOf(leaf, contents),
       revision,
       serial: certificate.serial,
       adopted: true,
     }
-    const isKnown = before.leaves.some(
+    const isStored = before.leaves.some(
       (each) => each.serial === entry.serial && each.ca === entry.ca && each.name === name && each.kind === kind,
     )
-    return isKnown ? [] : [{ entry, files: leafFiles(leaf, leaf) }]
+    return isStored ? [] : [{ entry, files: leafFiles(leaf, leaf) }]
   })
-  // The lost copy may have signed certificates for clients, which must be revocable by their serial numbers.
+  // Mark our CAs as `imported`, which means that they may have signed certificates unknown to this `pki/`. Those that
+  // the lost copy has issued can then be revoked by their serial numbers.
   const authorities = contents.authorities.map((ca) =>
     before.ca.trusted.includes(ca.generation) && ca.isSigner !== true ? { ...ca, imported: true as const } : ca,
   )
+  // Never loosen the peer port: once the reserved common name is required, it stays required.
   const peerName = before.peerName === 'required' ? before.peerName : (hosts.peerName ?? before.peerName)
-  // Hosts know revoked certificates only by their serial numbers, so an unknown one may belong to any client.
-  const known = new Set([...before.leaves, ...before.revoked].map(({ serial }) => serial))
-  const hasNameless = hosts.revoked.some(({ serial }) => !known.has(serial))
+  // The serial numbers that the old copy of `pki/` has issued or revoked.
+  const knownSerials = new Set([...before.leaves, ...before.revoked].map(({ serial }) => serial))
+  // Hosts know revoked certificates only by their serial numbers, so an unknown one may belong to any client. All
+  // clients are then `withheld`: they get no new certificate until the user issues one.
+  const hasUnknownRevocation = hosts.revoked.some(({ serial }) => !knownSerials.has(serial))
   const state: State = {
     ...withCluster(withRevoked(before, hosts.revoked) ?? before, hosts.formed),
     authorities: authorities.map(({ certificate: __, chain: ___, ...ca }) => ca),
     leaves: [...before.leaves, ...leaves.map(({ entry }) => entry)],
     ...(peerName && { peerName }),
-    ...(hasNameless && { withheld: [...new Set([...(before.withheld ?? []), ...clients])] }),
+    ...(hasUnknownRevocation && { withheld: [...new Set([...(before.withheld ?? []), ...clients])] }),
     crl: revision,
     takenBack: [...new Set([...(before.takenBack ?? []), ...hosts.takenBack, at])],
   }
@@ -205,10 +232,10 @@ function withHostsPki(contents: Contents, { hosts, clients, at }: Rebuild): Revi
 }
 
 /**
- * Returns the generation under which a certificate is stored. Members get those of the issuing generation. If that
- * cannot sign, it takes all, so that a member keeps the one that it got in an interrupted rotation.
+ * The generation under which a certificate is stored: that of its issuer. If the issuing generation has no key, all go
+ * there, so that a member keeps the certificate that it got in an interrupted rotation.
  */
-function placeOf({ kind, certificate }: HeldLeaf, { state: { ca }, authorities }: Contents): number {
+function generationOf({ kind, certificate }: HeldLeaf, { state: { ca }, authorities }: Contents): number {
   if (authorityFor(authorities, ca.issues, kind)?.hasNoKey === true) return ca.issues
   const isIssuer = (generation: number): boolean => {
     const issuer = authorityFor(authorities, generation, kind)
@@ -217,29 +244,35 @@ function placeOf({ kind, certificate }: HeldLeaf, { state: { ca }, authorities }
   return [ca.issues, ...ca.trusted].find(isIssuer) ?? ca.issues
 }
 
-/** The lost copy may have restored the cluster, which then has another ID. */
-function withCluster(state: State, formed: Formed): State {
-  if (state.formed?.clusterId === formed.clusterId) return state
-  return { ...(withClosed(state, formed.formedAt, []) ?? state), formed }
+/**
+ * Records the hosts' cluster as the current one. An old `pki/` may record another ID, if the cluster has been restored
+ * since.
+ */
+function withCluster(state: State, bootstrap: RecordedBootstrap): State {
+  if (state.formed?.clusterId === bootstrap.clusterId) return state
+  return { ...(withClosed(state, bootstrap.formedAt, []) ?? state), formed: bootstrap }
 }
 
-/** Every store needs a list, also while it has no key of a CA. etcd checks only the serial numbers, not the signature. */
-async function interimCrl({ contents: { state } }: Revision, { own, crlTimes }: Rebuild): Promise<Files> {
-  const ca = await makeCa({ ...own, cluster: state.cluster, generation: 0, ...ownCaTitle(leafKinds) })
+/**
+ * A CRL signed by a throwaway CA, because every store needs a list even while it has no CA key. etcd checks only the
+ * serial numbers, not the signature.
+ */
+async function interimCrl({ contents: { state } }: Revision, { newCa, crlTimes }: Rebuild): Promise<PkiFiles> {
+  const ca = await makeCa({ ...newCa, cluster: state.cluster, generation: 0, ...ownCaTitle(leafKinds) })
   const revoked = state.revoked.map((each) => ({ ...each, revokedAt: new Date(each.revokedAt) }))
   return { [crlFile]: await makeCrl(ca, { ...crlTimes, revoked, number: state.crl }) }
 }
 
-/** A new store appears at once, as it is valid only with its last revision. */
+/** Publishes the revisions. A new store is published as a whole, as it is valid only with its last revision. */
 async function publishAll(folder: string, revisions: readonly Revision[], isNew: boolean): Promise<void> {
   const folders = revisions.map(({ contents: { state }, files }) => ({
     name: String(state.revision),
     files: { ...files, [stateFile]: stateText(state) },
   }))
   if (isNew) makeRootOf(folder)
-  const whole = Object.fromEntries(folders.flatMap(({ name, files }) => Object.entries(within(name, files))))
-  for (const { name, files } of isNew ? [{ name: basename(folder), files: whole }] : folders)
-    if ((await publish(isNew ? dirname(folder) : folder, name, files)) === 'taken')
+  const allFiles = Object.fromEntries(folders.flatMap(({ name, files }) => Object.entries(within(name, files))))
+  for (const { name, files } of isNew ? [{ name: basename(folder), files: allFiles }] : folders)
+    if ((await publish(isNew ? dirname(folder) : folder, name, files, dirname(folder))) === 'taken')
       throw new DeployError({
         message: `another run has changed ${folder} since this one read it`,
         next: 'run the same command again',

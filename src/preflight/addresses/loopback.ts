@@ -31,6 +31,6 @@ export function checkMembersReachable(cluster: Cluster, name: NodeName, observed
 }
 
 function addressOutside({ name, ssh }: Node, observed: ObservedState): string {
-  const own = reached(observed, name)?.addresses.some(({ address }) => address === ssh.host) === true
-  return own && isAddress(ssh.host) && !isLoopbackHost(ssh.host) ? ssh.host : 'ADDRESS'
+  const hasSshAddress = reached(observed, name)?.addresses.some(({ address }) => address === ssh.host) === true
+  return hasSshAddress && isAddress(ssh.host) && !isLoopbackHost(ssh.host) ? ssh.host : 'ADDRESS'
 }

@@ -14,7 +14,10 @@ interface Expired {
   notAfter: Date
 }
 
-/** Refuses to start or restart these members with the files that they have, as the run would wait until its timeout. */
+/**
+ * Refuses to start or restart members whose installed certificates have expired, as the run would wait until its
+ * timeout.
+ */
 export function checkExpired(cluster: Cluster, observed: ObservedState, names: readonly NodeName[]): Problem[] {
   const expired = expiredOn(cluster, observed, names)
   if (expired.length === 0) return []
@@ -22,7 +25,7 @@ export function checkExpired(cluster: Cluster, observed: ObservedState, names: r
   const hosts = [...new Set(expired.map(({ host }) => host))]
   const uses = [...new Set(expired.map(({ use }) => use))]
   const first = new Date(Math.min(...expired.map(({ notAfter }) => notAfter.getTime())))
-  // Such a member can vote, which matters if a new certificate takes days.
+  // With a valid peer certificate, the member can still vote. That matters if getting a new certificate takes days.
   const canVote = !uses.includes('peer') && hosts.every((host) => reached(observed, host)?.process === undefined)
   const startUnchecked = suggest`exec --sudo --on ${hosts.join(',')} -- systemctl start --no-block ${cluster.service.name}`
   return refusalOn(hosts.join(', '), {
@@ -42,19 +45,19 @@ export function checkExpired(cluster: Cluster, observed: ObservedState, names: r
 /** Reads the files and the clock of each host: a member that was away during a renewal has older ones than `pki/`. */
 export function expiredOn(cluster: Cluster, observed: ObservedState, names: readonly NodeName[]): Expired[] {
   if (cluster.tls.mode === 'off') return []
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const needed = [
-    { use: 'server', path: at.serverCert } as const,
-    ...(cluster.nodes.length > 1 ? [{ use: 'peer', path: at.peerCert } as const] : []),
-    ...(cluster.tls.mode === 'mutual' ? [{ use: 'admin', path: at.adminCert } as const] : []),
+    { use: 'server', path: layout.serverCert } as const,
+    ...(cluster.nodes.length > 1 ? [{ use: 'peer', path: layout.peerCert } as const] : []),
+    ...(cluster.tls.mode === 'mutual' ? [{ use: 'admin', path: layout.adminCert } as const] : []),
   ]
   return names.flatMap((host) => {
-    const on = reached(observed, host)
-    // A member that is not converted yet uses the certificate files of another tool.
-    if (on === undefined || on.found !== undefined) return []
+    const hostState = reached(observed, host)
+    // A member that another tool has set up (`found`) uses the certificate files of that tool.
+    if (hostState === undefined || hostState.found !== undefined) return []
     return needed.flatMap(({ use, path }) => {
       const [{ notAfter } = {}] = certificatesOnDisk({ observed }, host, path)
-      return notAfter !== undefined && notAfter.getTime() < on.clock.hostMs ? [{ host, use, notAfter }] : []
+      return notAfter !== undefined && notAfter.getTime() < hostState.clock.hostMs ? [{ host, use, notAfter }] : []
     })
   })
 }
@@ -72,7 +75,8 @@ export function renewalLine(
   const stateOf = statesIn(cluster, observed)
   if (admit({ command: 'rotate-certs --if-expiring' }, unfinished, stateOf).does === 'refuse') return undefined
   if (unfinished !== undefined) return suggest`rotate-certs --if-expiring 30d`
-  // A member without data would refuse the renewal, and can be replaced only once the others run.
+  // A member without data would make a renewal of all members fail, and can be replaced only once the others run. If
+  // there is one, advise a renewal of only these members, with `--on`.
   if (cluster.nodes.every(({ name }) => stateOf(name).kind !== 'without data')) return suggest`rotate-certs`
   return suggest`${cluster.tls.certificates === 'shared' ? 'up' : 'rotate-certs'} --on ${names.join(',')}`
 }

@@ -1,13 +1,13 @@
 import { DeployError, type ErrorFacts } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { peerPortOf, type PeerPort } from '#desired/peer-port.ts'
+import { peerPortOf, type PeerPortPolicy } from '#desired/peer-port.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { PkiStore } from '#pki/store.ts'
 
 /**
- * Warns if the inventory has roles that others than members can bypass at the peer port. Without TLS, the check of the
- * inventory already warns.
+ * Warns if the inventory has roles, but clients can bypass them through the peer port. Without TLS, the validation of
+ * the inventory already warns.
  */
 export function peerPortProblems(cluster: Cluster, store: PkiStore | undefined): Problem[] {
   const facts = cluster.auth && cluster.tls.mode !== 'off' ? openPeerPort(peerPortOf(cluster, store)) : undefined
@@ -15,7 +15,7 @@ export function peerPortProblems(cluster: Cluster, store: PkiStore | undefined):
 }
 
 /** Returns undefined if only members are admitted. */
-export function openPeerPort(port: PeerPort): ErrorFacts | undefined {
+export function openPeerPort(port: PeerPortPolicy): ErrorFacts | undefined {
   const code = 'peer-port-open'
   if (port.admits === 'members') return undefined
   if (port.admits === 'everyone')

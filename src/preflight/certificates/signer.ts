@@ -4,30 +4,38 @@ import type { Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import { issuingCaOf } from '#pki/signer/issuing-ca.ts'
-import { labelOf, type WantedLeaf } from '#pki/signer/request.ts'
+import { requestLabel, type WantedLeaf } from '#pki/signer/request.ts'
 import type { PkiStore } from '#pki/store.ts'
 
-/** Warns about `tls.signer` in `plan` and `up`. The `outdated` certificates work, so their replacement can wait. */
+/**
+ * Warns in `plan` and `up` about `tls.signer`, an external CA that signs the cluster's certificates. The `outdated`
+ * certificates differ from the inventory but work, so their replacement can wait.
+ */
 export function signerProblems(
   cluster: Cluster,
   store: PkiStore | undefined,
   outdated: readonly WantedLeaf[],
 ): Problem[] {
   if (cluster.tls.mode === 'off') return []
-  const waiting = {
-    message: `these certificates work, but differ from the inventory: ${outdated.map(labelOf).join(', ')}`,
+  const outdatedWarning = {
+    message: `these certificates work, but differ from the inventory: ${outdated.map(requestLabel).join(', ')}`,
     next:
       store?.signing.isByHand === true
         ? `to replace them: ${suggest`certs request --out DIR`}`
         : `${suggest`up`} replaces them once all members are healthy`,
   }
-  const all = [...signerDifferences(store), ...sharedCaWarnings(cluster), ...(outdated.length > 0 ? [waiting] : [])]
+  const all = [
+    ...signerDifferences(store),
+    ...sharedCaWarnings(cluster),
+    ...(outdated.length > 0 ? [outdatedWarning] : []),
+  ]
   return all.map((facts) => ({ error: new DeployError(facts), warning: true }))
 }
 
 /** Only a rotation changes the CA of a cluster, so an edit of `tls.signer` alone has no effect. */
 export function signerDifferences(store: PkiStore | undefined): ErrorFacts[] {
   return orUnreadable(() => {
+    // A difference does not matter during a rotation (`next` is set), or before the present CA has signed anything.
     if (store === undefined || store.next !== undefined || !store.isUsed || !differsFromSigner(store)) return []
     const { signer } = store.signing
     const kinds = (all: readonly string[] = []): string => (all.length === 1 ? ` for ${all.join()} certificates` : '')
@@ -50,8 +58,9 @@ export function sharedCaProblems(cluster: Cluster): Problem[] {
 }
 
 /**
- * Only the user knows whether a CA also signs for others, and setting `for` records the answer. A root CA gets the
- * warning anyway, because members then admit the CAs below it too.
+ * Warns if the signer issues client certificates, as members then admit everybody with a certificate of that CA. Only
+ * the user knows whether the CA also signs for others, so an explicit `tls.signer.for` ends the warning. A root CA gets
+ * it anyway, because members then admit the CAs below it too.
  */
 function sharedCaWarnings({ pki: { signer } }: Cluster): ErrorFacts[] {
   if (signer?.for.includes('client') !== true) return []
@@ -74,7 +83,10 @@ function sharedCaWarnings({ pki: { signer } }: Cluster): ErrorFacts[] {
   })
 }
 
-/** A missing file of the signer must not stop a command that needs no certificate. */
+/**
+ * Returns the warnings of `find`. If that cannot read a file of the signer, returns this failure as a warning instead:
+ * it must not stop a command that needs no certificate.
+ */
 function orUnreadable(find: () => ErrorFacts[]): ErrorFacts[] {
   try {
     return find()

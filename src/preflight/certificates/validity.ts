@@ -9,6 +9,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
+import { hostAdminName } from '#pki/own-client.ts'
 import { isDue } from '#pki/reissue.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { checkExpired } from './expired.ts'
@@ -26,9 +27,9 @@ export function expiredCaProblems(cluster: Cluster, store: PkiStore | undefined,
 }
 
 /**
- * Certificates that are not valid yet by a host's clock, are revoked, have expired, or are due for renewal. `restarted`:
- * members that start without new certificates. With a revoked or expired one, such a member could not connect, so it
- * refuses the run.
+ * Reports certificates that are not valid yet by a host's clock, are revoked, have expired, or are due for renewal.
+ * `restarted` has the members that this run starts with their present certificates. For these, a revoked or expired one
+ * is an error instead of a warning, as the member could not connect.
  */
 export function validityProblems(
   cluster: Cluster,
@@ -36,24 +37,28 @@ export function validityProblems(
   store: PkiStore | undefined,
   restarted: ReadonlySet<NodeName> = new Set(),
 ): Problem[] {
-  // An expired CA has its own problem, and another command.
+  // If the CA has expired, renewing the certificates is the wrong advice. `expiredCaProblems` reports that case.
   const hasValidCa = expiredCaProblems(cluster, store, new Date()).length === 0
-  const expired = hasValidCa ? checkExpired(cluster, observed, [...restarted]) : []
-  if (store === undefined || cluster.tls.mode === 'off') return expired
-  const others = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
+  const expiredProblems = hasValidCa ? checkExpired(cluster, observed, [...restarted]) : []
+  if (store === undefined || cluster.tls.mode === 'off') return expiredProblems
+  const notRestarted = new Set(cluster.nodes.map(({ name }) => name).filter((name) => !restarted.has(name)))
   const authorities = Object.values(store.trust())
     .flat()
     .map((certificate) => ({ of: 'the CA', certificate }))
   return [
-    ...reachedHosts(observed).flatMap(([host, on]) => {
-      const own = memberLeaves(cluster, host, store).map(({ certificate }) => ({ of: 'its certificate', certificate }))
-      // A signer may date a certificate from the moment it signs, which is after the clock was read.
-      const passedMs = store.signerCa() === undefined ? 0 : Math.max(0, Date.now() - on.clock.earliestMs)
-      return notYetValid(host, on.clock.hostMs + passedMs, [...own, ...authorities])
+    ...reachedHosts(observed).flatMap(([host, hostState]) => {
+      const memberCertificates = memberLeaves(cluster, host, store).map(({ certificate }) => ({
+        of: 'its certificate',
+        certificate,
+      }))
+      // An external signer may date a certificate from the moment it signs, which is after the host's clock was read.
+      // So add the time that has passed since.
+      const passedMs = store.signerCa() === undefined ? 0 : Math.max(0, Date.now() - hostState.clock.earliestMs)
+      return notYetValid(host, hostState.clock.hostMs + passedMs, [...memberCertificates, ...authorities])
     }),
     ...checkRevoked(cluster, store, restarted),
-    ...asWarnings(checkRevoked(cluster, store, others)),
-    ...(expired.length > 0 ? expired : due(cluster, store, observed)),
+    ...asWarnings(checkRevoked(cluster, store, notRestarted)),
+    ...(expiredProblems.length > 0 ? expiredProblems : expiryWarnings(cluster, store, observed)),
   ]
 }
 
@@ -77,10 +82,14 @@ function notYetValid(
 }
 
 /** A member with a revoked certificate keeps its connections, but after a restart the others accept no new ones. */
-export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?: ReadonlySet<NodeName>): Problem[] {
+export function checkRevoked(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+  selectedNodes?: ReadonlySet<NodeName>,
+): Problem[] {
   if (store === undefined || cluster.tls.mode === 'off') return []
   const leaves = cluster.nodes
-    .filter(({ name }) => on?.has(name) !== false)
+    .filter(({ name }) => selectedNodes?.has(name) !== false)
     .flatMap(({ name }) => memberLeaves(cluster, name, store))
     .filter(({ serial }) => store.isRevoked(serial))
   if (leaves.length === 0) return []
@@ -92,25 +101,27 @@ export function checkRevoked(cluster: Cluster, store: PkiStore | undefined, on?:
   })
 }
 
-function due(cluster: Cluster, store: PkiStore, observed: ObservedState): Problem[] {
+function expiryWarnings(cluster: Cluster, store: PkiStore, observed: ObservedState): Problem[] {
   // Members check certificates by their own clocks.
   const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
   const leaves = [
     ...cluster.nodes.flatMap(({ name }) => memberLeaves(cluster, name, store)),
     ...clientLeaves(cluster, store),
   ]
-  const once = [...new Map(leaves.map((leaf) => [leaf.serial, leaf])).values()]
-  const soon = once.filter(({ certificate }) => isDue(certificate, now, followsLifetime({ cluster, observed })))
-  const ended = soon.filter(({ certificate }) => certificate.notAfter < now)
-  const valid = soon.filter((leaf) => !ended.includes(leaf))
-  return [...dueWarning(ended, 'have expired'), ...dueWarning(valid, 'expire soon')]
+  const distinct = [...new Map(leaves.map((leaf) => [leaf.serial, leaf])).values()]
+  // `followsLifetime`: certificates are short-lived on purpose in this cluster, so they are due after a share of their
+  // lifetime instead of 30 days before their end.
+  const due = distinct.filter(({ certificate }) => isDue(certificate, now, followsLifetime({ cluster, observed })))
+  const expired = due.filter(({ certificate }) => certificate.notAfter < now)
+  const expiring = due.filter((leaf) => !expired.includes(leaf))
+  return [...dueWarning(expired, 'have expired'), ...dueWarning(expiring, 'expire soon')]
 }
 
-function dueWarning(soon: readonly StoredLeaf[], state: 'have expired' | 'expire soon'): Problem[] {
-  if (soon.length === 0) return []
-  const first = soon.toSorted((a, b) => a.certificate.notAfter.getTime() - b.certificate.notAfter.getTime())[0]
+function dueWarning(leaves: readonly StoredLeaf[], state: 'have expired' | 'expire soon'): Problem[] {
+  if (leaves.length === 0) return []
+  const first = leaves.toSorted((a, b) => a.certificate.notAfter.getTime() - b.certificate.notAfter.getTime())[0]
   const end = first?.certificate.notAfter.toISOString().slice(0, 10)
-  const which = soon.map(({ name, kind }) => `${name} (${kind})`).join(', ')
+  const which = leaves.map(({ name, kind }) => `${name} (${kind})`).join(', ')
   const error = new DeployError({
     code: 'certificates-expiring',
     message: `certificates ${state}, the first on ${end}: ${which}`,
@@ -125,7 +136,7 @@ function memberLeaves(cluster: Cluster, host: string, store: PkiStore): StoredLe
 }
 
 function clientLeaves(cluster: Cluster, store: PkiStore): StoredLeaf[] {
-  return [adminName, ...Object.keys(cluster.tls.clients)]
+  return [adminName, ...cluster.nodes.map(({ name }) => hostAdminName(name)), ...Object.keys(cluster.tls.clients)]
     .map((name) => store.leaf(name, 'client'))
     .filter((leaf) => leaf !== undefined)
     .filter((leaf) => !isClientRevoked(store, leaf))

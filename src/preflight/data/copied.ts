@@ -2,7 +2,7 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { copiedFrom, hasRemovedData } from '#observe/data/copied-data.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { replacement } from './replacement.ts'
+import { lostDataRepairText } from './replacement.ts'
 
 /**
  * Hosts with a copy of another member's data. etcd would start with the ID of that member, so it never becomes healthy,
@@ -17,7 +17,7 @@ export function checkCopiedData(cluster: Cluster, observed: ObservedState): Prob
       code: 'data-copied',
       message: `${node.name} has ${data}, with which it cannot be a member`,
       tried: 'read the member ID in the data',
-      next: `let it copy the data of the cluster as a new member: ${replacement(cluster, node.name, observed)}`,
+      next: `let it copy the data of the cluster as a new member: ${lostDataRepairText(cluster, node.name, observed)}`,
     })
   })
 }

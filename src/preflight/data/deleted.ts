@@ -11,7 +11,7 @@ import { checkQuorumToReplace } from '../quorum/members.ts'
 /** Reasons not to stop or restart members: their data would be lost. `among`: the members that would be stopped. */
 export function checkDeletedData(cluster: Cluster, observed: ObservedState, among?: ReadonlySet<NodeName>): Problem[] {
   const hosts = reachedHosts(observed)
-    .filter(([host, on]) => among?.has(host) !== false && runsOnDeletedData(clusterOn(cluster, host), on))
+    .filter(([host, hostState]) => among?.has(host) !== false && runsOnDeletedData(clusterOn(cluster, host), hostState))
     .map(([host]) => host)
   if (hosts.length === 0) return []
   const folders = dataFolders(cluster, hosts)
@@ -21,13 +21,16 @@ export function checkDeletedData(cluster: Cluster, observed: ObservedState, amon
     tried: `compare the files that etcd has open with ${folders.data.join(' or ')}`,
     next: [
       `save the data now, before any restart: ${suggest`snapshot save FILE`} (without its directories, etcd ends by itself within 30 s)`,
-      ...waysOn(cluster, hosts, observed),
+      ...rebuildAdvice(cluster, hosts, observed),
     ],
   })
 }
 
-/** A replaced member gets its data from the others, also if all of them run on deleted files. */
-function waysOn(cluster: Cluster, hosts: readonly NodeName[], observed: ObservedState): string[] {
+/**
+ * Advises replacing the members if possible, and otherwise a restore. A replacement works even if all other members run
+ * on deleted files.
+ */
+function rebuildAdvice(cluster: Cluster, hosts: readonly NodeName[], observed: ObservedState): string[] {
   const canReplace =
     memberList(observed) !== undefined &&
     hosts.every((host) => checkQuorumToReplace(cluster, host, observed).length === 0)

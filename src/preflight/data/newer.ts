@@ -9,9 +9,10 @@ import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { recoverLine } from '../lost-host.ts'
 
 /**
- * Reasons not to add an unlisted node now: `member add` would replace data that may be newer than the cluster's. A
- * member that was started with --force-new-cluster lists only itself, whatever the others had committed. The list of a
- * majority is reliable: removing a member needs quorum, so a removed member has no writes that the others lack.
+ * Refuses to add a node that has data of this cluster but is not in etcd's member list, if that data may be newer than
+ * the cluster's: `member add` would replace it. This happens if another member was started with --force-new-cluster, as
+ * it then lists only itself, whatever the others had committed. A list with a majority of the nodes is no such risk: a
+ * normal removal needs quorum, so a removed member has no writes that the others lack.
  */
 export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
   const unlisted = droppedNodes(cluster, observed)
@@ -19,8 +20,8 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
   const listed = (memberList(observed) ?? []).filter(({ isLearner }) => !isLearner)
   const names = listed.map(({ name, id }) => name || id).join(', ')
   const [serving] =
-    reachedHosts(observed).find(([, on]) => isLeader(on)) ??
-    reachedHosts(observed).find(([, on]) => isHealthy(on)) ??
+    reachedHosts(observed).find(([, hostState]) => isLeader(hostState)) ??
+    reachedHosts(observed).find(([, hostState]) => isHealthy(hostState)) ??
     []
   // The text is the same for all unlisted hosts, so that it is printed once.
   return refusalOn(node.name, {
@@ -36,7 +37,10 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
   })
 }
 
-/** The hosts with data that a minority has dropped from its member list. */
+/**
+ * Returns the nodes that have data of this cluster but are missing from etcd's member list, if the listed voters are no
+ * majority of both groups together. For example, etcd lists only node1, while node2 and node3 have data too.
+ */
 export function droppedNodes(cluster: Cluster, observed: ObservedState): NodeName[] {
   const unlisted = unlistedWithData(cluster, observed)
   const listed = (memberList(observed) ?? []).filter(({ isLearner }) => !isLearner)
@@ -47,8 +51,10 @@ function unlistedWithData(cluster: Cluster, observed: ObservedState): NodeName[]
   if (memberList(observed) === undefined) return []
   return cluster.nodes
     .filter((node) => {
-      const on = reached(observed, node.name)
-      if (on?.formed?.cluster !== cluster.name || !hasMemberData(clusterOn(cluster, node), on)) return false
+      const hostState = reached(observed, node.name)
+      // `formed` is the marker of the cluster that was bootstrapped on this host.
+      if (hostState?.formed?.cluster !== cluster.name || !hasMemberData(clusterOn(cluster, node), hostState))
+        return false
       return !mayBeMember(cluster, node, observed)
     })
     .map(({ name }) => name)

@@ -13,18 +13,18 @@ export type SnapshotFacts = Pick<
 
 /** Reasons why the cluster of this inventory could not serve the data of a snapshot. */
 export function checkSnapshotFits(cluster: Cluster, snapshot: SnapshotFacts): Problem[] {
-  return [checkSnapshotVersion, checkAuth, checkQuota]
+  return [checkSnapshotVersion, checkSnapshotAuth, checkQuota]
     .flatMap((check) => check(cluster, snapshot))
     .concat(unchecked(snapshot))
 }
 
 /** False if the checksum is correct, but the controller cannot read the database. */
-export function isRead({ totalSizeBytes }: SnapshotFacts): boolean {
+export function isDatabaseReadable({ totalSizeBytes }: SnapshotFacts): boolean {
   return totalSizeBytes !== undefined
 }
 
 function unchecked(snapshot: SnapshotFacts): Problem[] {
-  if (isRead(snapshot)) return []
+  if (isDatabaseReadable(snapshot)) return []
   const message = `etcd-deploy cannot read the database in ${snapshot.file}, so its release and authentication were not checked`
   return [{ error: new DeployError({ message }), warning: true }]
 }
@@ -35,7 +35,8 @@ export function checkSnapshotVersion(
   { file, clusterVersion = null }: Pick<SnapshotToRestore, 'file' | 'clusterVersion'>,
 ): Problem[] {
   if (clusterVersion === null) return []
-  const [theirs, ours] = [minorSeries(clusterVersion), minorSeries(version)]
+  const theirs = minorSeries(clusterVersion)
+  const ours = minorSeries(version)
   if (compareVersions(theirs, ours) <= 0) return []
   return refusal({
     message: `${file} was written by etcd ${theirs}, and etcd ${version} cannot read it`,
@@ -44,7 +45,7 @@ export function checkSnapshotVersion(
 }
 
 /** Refuses data with authentication if no certificate or password can log in, as all health checks would fail. */
-export function checkAuth(
+export function checkSnapshotAuth(
   { tls, auth }: Cluster,
   { file, authEnabled = false }: Pick<SnapshotToRestore, 'file' | 'authEnabled'>,
 ): Problem[] {
@@ -62,13 +63,15 @@ export function checkAuth(
 
 /** Refuses data that is larger than the quota, because etcd would start but reject all writes. */
 export function checkQuota(cluster: Cluster, { file, ...sizes }: SnapshotFacts): Problem[] {
-  // The copy of a member's own file ends with unused space, which etcd does not count.
+  // Prefer the size of the database (`totalSizeBytes`) to that of the file: the copy of a member's own file ends with
+  // unused space, which etcd does not count.
   const sizeBytes = sizes.totalSizeBytes ?? sizes.sizeBytes
-  const short = quotaBelow(cluster, sizeBytes)
-  if (short === undefined) return []
+  const tooSmall = quotaBelow(cluster, sizeBytes)
+  if (tooSmall === undefined) return []
   return refusal({
-    message: `${file} has ${mebibytes(sizeBytes)} MiB, more than ${short.quota}, so the cluster would reject all writes`,
-    tried: `compare with the quota of ${short.names.join(', ')}`,
+    code: 'quota-too-small',
+    message: `${file} has ${mebibytes(sizeBytes)} MiB, more than ${tooSmall.quota}, so the cluster would reject all writes`,
+    tried: `compare with the quota of ${tooSmall.names.join(', ')}`,
     next: 'increase quota-backend-bytes in the settings of the inventory (at most 8GiB), then run the same command again',
   })
 }

@@ -3,10 +3,10 @@ import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { isLeaderless, isOnOwnHost, memberList } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { isSamePlace } from '#pki/state.ts'
+import { hasSamePeerAddress } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { lostHosts, recoverAdvice } from '../quorum/lost.ts'
-import { nodeOf } from '../typed-operation.ts'
+import { operationNode } from '../typed-operation.ts'
 
 /**
  * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the
@@ -18,16 +18,16 @@ export function leftOutMembers(
   observed: ObservedState,
   unfinished?: OperationRecord,
 ): Problem[] {
-  const waits = reachedHosts(observed).some(([, on]) => isLeaderless(on))
+  const waits = reachedHosts(observed).some(([, hostState]) => isLeaderless(hostState))
   if (!waits || memberList(observed) !== undefined) return []
   const members = store?.records.formed?.members ?? []
   const missing = members.filter(
     (member) =>
-      !cluster.nodes.some((node) => isSamePlace(node, member)) && !isOnOwnHost(cluster, member.name, observed),
+      !cluster.nodes.some((node) => hasSamePeerAddress(node, member)) && !isOnOwnHost(cluster, member.name, observed),
   )
   const names = missing.map(({ name }) => name)
   // An unfinished removal has deleted its node itself, and has its own advice.
-  const leaving = unfinished?.name === 'member remove' ? nodeOf(unfinished) : undefined
+  const leaving = unfinished?.name === 'member remove' ? operationNode(unfinished) : undefined
   if (names.every((name) => name === leaving)) return []
   return [
     warningOn(names.join(', '), {

@@ -4,6 +4,7 @@ import { layoutOf } from '#deployed/layout.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { storedMembersCurrentSince } from '#etcd/releases/changes.ts'
 import { refuseStep } from '#etcd/releases/upgrade-rules.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { InventoryMistake } from '#inventory/mistake.ts'
@@ -13,9 +14,9 @@ import { formerPeerUrl, peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
-import { wrongHostProblems, identityProblems, nodeIdentityProblems, placeOf } from '#observe/identity.ts'
+import { wrongHostProblems, identityProblems, nodeIdentityProblems, nodeKeyLocation } from '#observe/identity.ts'
 import { isAt } from '#observe/match-members.ts'
-import { matchedMembers, memberList, memberNameOn, memberOfNode, nameOf, withMembers } from '#observe/members.ts'
+import { matchedMembers, memberList, memberNameOn, memberOfNode, voterName, withMemberList } from '#observe/members.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -26,49 +27,61 @@ import { checkQuorumToAdd, checkQuorumToReplace } from '../quorum/members.ts'
 import { unfinishedJoin } from './partial-join.ts'
 import { unlistedAdvice } from './unlisted.ts'
 
-/** Differences that `up` must not fix by itself: each has its own command, which protects quorum and data. */
-export function membershipProblems(cluster: Cluster, withRemoved: ObservedState, coming: Coming = {}): Problem[] {
-  const { joins, leaves } = coming
-  // The member that is being removed may be the reason why another one cannot be identified.
+/**
+ * Compares etcd's members with the nodes of the inventory: their number, names, addresses and versions. `up`, which
+ * applies the inventory, must not fix these differences: each has its own command, which protects quorum and data.
+ */
+export function membershipProblems(
+  cluster: Cluster,
+  withLeavingMember: ObservedState,
+  memberChanges: MemberChanges = {},
+): Problem[] {
+  const { joins, leaves } = memberChanges
+  // Ignore the member that is being removed: it may be the reason why another one cannot be identified.
   const observed =
     leaves === undefined
-      ? withRemoved
-      : withMembers(withRemoved, (members) => members.filter(({ id }) => id !== leaves.id))
-  const versions = versionProblems(cluster, withRemoved, coming)
+      ? withLeavingMember
+      : withMemberList(withLeavingMember, (members) => members.filter(({ id }) => id !== leaves.id))
+  const versions = versionProblems(cluster, withLeavingMember, memberChanges)
+  // The comparisons below need to know which member belongs to which node. So if that is unclear, or if a node leads to
+  // the wrong host, report only that.
   const unclear = identityProblems(cluster, observed)
   if (unclear.length > 0) return [...versions, ...unclear]
-  const elsewhere = wrongHostProblems(cluster, observed, joins)
-  if (elsewhere.length > 0) return [...versions, ...elsewhere]
+  const wrongHosts = wrongHostProblems(cluster, observed, joins)
+  if (wrongHosts.length > 0) return [...versions, ...wrongHosts]
+  // Without etcd's member list, only the files on the hosts can show differences.
   if (memberList(observed) === undefined) {
-    const stored = (joins ?? leaves) === undefined ? unlistedInData(cluster, observed) : []
-    return [...versions, ...movedBySettings(cluster, observed), ...stored]
+    const unlistedVoters = (joins ?? leaves) === undefined ? unlistedInData(cluster, observed) : []
+    return [...versions, ...addressProblemsBySettings(cluster, observed), ...unlistedVoters]
   }
   return [
     ...versions,
-    // A dead member must be removed first: while a member is down, etcd rejects every add. If several are to be
-    // removed, each has its own run.
-    ...(leaves === undefined ? unlisted(cluster, observed) : []),
-    ...memberProblems(cluster, observed, coming),
+    // A removal does not report other members that the inventory lacks: each needs a run of its own, so two such
+    // members would block each other. An addition must wait for them, as etcd rejects it while a member is down.
+    ...(leaves === undefined ? unlistedMemberProblems(cluster, observed) : []),
+    ...memberProblems(cluster, observed, memberChanges),
   ]
 }
 
 /**
- * If no member returns the member list, the settings on the hosts show where etcd knows its members. With other
- * addresses in these settings, the members would never find each other again.
+ * Compares each node's peer address with the one in the settings on its host, in place of etcd's member list. If the
+ * run wrote other addresses there than etcd knows, the members would never find each other again.
  */
-function movedBySettings(cluster: Cluster, observed: ObservedState): Problem[] {
+function addressProblemsBySettings(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => {
-    const stands = presentEndpoints(cluster, node.name, observed)
-    if (stands === undefined) return []
+    const configured = configuredEndpoints(cluster, node.name, observed)
+    if (configured === undefined) return []
+    // `formerly` has the previous endpoints during an address change.
     const isThere = [node, node.formerly].some(
-      (place) => place?.peer.address === stands.peer.address && place.peer.port === stands.peer.port,
+      (endpoints) =>
+        endpoints?.peer.address === configured.peer.address && endpoints.peer.port === configured.peer.port,
     )
-    return isThere ? [] : moved(cluster, node, formerPeerUrl(cluster, stands), observed)
+    return isThere ? [] : addressProblems(cluster, node, formerPeerUrl(cluster, configured), observed)
   })
 }
 
 /** The members that this run adds or removes. */
-interface Coming {
+interface MemberChanges {
   joins?: NodeName | undefined
   leaves?: RemovedMember | undefined
   /** Members may run other releases than the inventory names. */
@@ -76,20 +89,25 @@ interface Coming {
 }
 
 /** How a member in etcd's list differs from its node, even if it is not fully added yet. */
-export function nodeProblems(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
+export function nodeMembershipProblems(cluster: Cluster, node: Node, observed: ObservedState): Problem[] {
   const versions = versionProblems(cluster, observed).filter(({ error }) => error.host === node.name)
   const unclear = nodeIdentityProblems(cluster, node.name, observed)
   if (unclear.length > 0) return [...versions, ...unclear]
   const member = memberOfNode(cluster, node.name, observed)
-  return [...versions, ...(member === undefined ? [] : differs(cluster, node, member, observed))]
+  return [...versions, ...(member === undefined ? [] : differencesOf(cluster, node, member, observed))]
 }
 
-export function versionProblems(cluster: Cluster, observed: ObservedState, { mixesReleases }: Coming = {}): Problem[] {
+/** Refuses hosts whose member has another release of etcd than the inventory names. */
+export function versionProblems(
+  cluster: Cluster,
+  observed: ObservedState,
+  { mixesReleases }: MemberChanges = {},
+): Problem[] {
   if (mixesReleases === true) return []
-  return reachedHosts(observed).flatMap(([host, on]) => {
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
     // Without data, no member has run on the host, so an interrupted bootstrap may resume with another version.
-    const pushed = hasMemberData(clusterOn(cluster, host), on) ? pushedVersion(cluster, on) : undefined
-    const version = on.etcd?.status?.version ?? pushed
+    const pushed = hasMemberData(clusterOn(cluster, host), hostState) ? pushedVersion(cluster, hostState) : undefined
+    const version = hostState.etcd?.status?.version ?? pushed
     if (version === undefined || version === cluster.version) return []
     const next = refuseStep(version, cluster.version)?.next ?? [
       `to run ${cluster.version}, one member at a time: ${suggest`upgrade ${cluster.version}`}`,
@@ -110,11 +128,12 @@ export function notAMember(cluster: Cluster, name: NodeName, observed: ObservedS
   return refused(name, { code: 'not-a-member', message }, [add])
 }
 
-function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
+function unlistedMemberProblems(cluster: Cluster, observed: ObservedState): Problem[] {
   const unknown = (matchedMembers(cluster, observed) ?? []).filter(({ kind }) => kind === 'unknown')
   return unknown.flatMap(({ member }) => {
-    const name = nameOf(cluster, observed, member)
+    const name = voterName(cluster, observed, member)
     const advice = unlistedAdvice(cluster, observed, member)
+    // `voterName` returns the member's ID instead of its name if that name is ambiguous, as when a node has it too.
     if (name !== member.name && member.name !== '')
       return refused(
         name,
@@ -133,16 +152,17 @@ function unlisted(cluster: Cluster, observed: ObservedState): Problem[] {
 }
 
 /**
- * Without quorum, only the databases show a voter that the inventory lacks. The run would start the members, and be
- * refused then. One database alone may be outdated, as may all those of older releases.
+ * Finds the voters that the inventory lacks, in the member lists of the databases. Otherwise a run without quorum would
+ * first start the members, and only then be refused. All databases must agree, as one list may be outdated. Before etcd
+ * 3.5.26, all of them may be, so nothing is reported.
  */
 function unlistedInData(cluster: Cluster, observed: ObservedState): Problem[] {
   const hosts = cluster.nodes.map(({ name }) => reached(observed, name))
-  const own = hosts.map((on) => (on?.etcd?.status ?? on?.logIds)?.memberId)
-  if (own.includes(undefined) || !atLeast(cluster.version, '3.5.26')) return []
-  const [first = [], ...others] = hosts.map((on) => on?.storedList?.voters ?? [])
+  const nodeMemberIds = hosts.map((hostState) => (hostState?.etcd?.status ?? hostState?.logIds)?.memberId)
+  if (nodeMemberIds.includes(undefined) || !atLeast(cluster.version, storedMembersCurrentSince)) return []
+  const [first = [], ...others] = hosts.map((hostState) => hostState?.storedList?.voters ?? [])
   return first
-    .filter((id) => !own.includes(id) && others.every((voters) => voters.includes(id)))
+    .filter((id) => !nodeMemberIds.includes(id) && others.every((voters) => voters.includes(id)))
     .flatMap((id) =>
       refused(
         id,
@@ -152,34 +172,35 @@ function unlistedInData(cluster: Cluster, observed: ObservedState): Problem[] {
     )
 }
 
-function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leaves }: Coming): Problem[] {
+function memberProblems(cluster: Cluster, observed: ObservedState, { joins, leaves }: MemberChanges): Problem[] {
   if (memberList(observed)?.length === 0) return []
   return cluster.nodes
     .filter(({ name }) => name !== joins && name !== leaves?.name)
     .flatMap((node) => {
       const member = memberOfNode(cluster, node.name, observed)
       if (member === undefined) {
-        const keep = checkNewerData(cluster, node, observed)
-        return keep.length > 0 ? keep : notAMember(cluster, node.name, observed)
+        const newerData = checkNewerData(cluster, node, observed)
+        return newerData.length > 0 ? newerData : notAMember(cluster, node.name, observed)
       }
-      const found = differs(cluster, node, member, observed)
-      // A run that adds or removes a member deals with that member alone.
-      const isLeftOver = member.isLearner && joins === undefined && leaves === undefined
-      return found.length === 0 && isLeftOver ? unfinishedJoin(node.name, member) : found
+      const differences = differencesOf(cluster, node, member, observed)
+      // A learner is left from an interrupted join. A run that adds or removes a member does not report it.
+      const isAbandonedLearner = member.isLearner && joins === undefined && leaves === undefined
+      return differences.length === 0 && isAbandonedLearner ? unfinishedJoin(node.name, member) : differences
     })
 }
 
-function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: ObservedState): Problem[] {
-  const [now] = member.peerUrls
-  if (now !== undefined && !(isAt(cluster, node, member) && hasDesiredProtocol(cluster, node, member)))
-    return moved(cluster, node, now, observed)
-  const on = reached(observed, node.name)
+function differencesOf(cluster: Cluster, node: Node, member: MemberEntry, observed: ObservedState): Problem[] {
+  const [listedUrl] = member.peerUrls
+  if (listedUrl !== undefined && !(isAt(cluster, node, member) && hasDesiredProtocol(cluster, node, member)))
+    return addressProblems(cluster, node, listedUrl, observed)
+  const hostState = reached(observed, node.name)
   // A member that another tool runs may have another name: `adopt --convert` renames it, and `--revert` undoes that.
-  const isOfOtherTool = on?.found !== undefined || on?.isReturned === true
+  const isOfOtherTool = hostState?.found !== undefined || hostState?.isReturned === true
+  // A member has no name until its first start.
   if (member.name === '' || member.name === node.name || isOfOtherTool) return []
   const message = `etcd knows this member as ${member.name}, the inventory calls it ${node.name}`
-  // Another member that ran with a copy of its data has renamed it in etcd's list.
-  const isRenamed = on !== undefined && memberNameOn(cluster, on) === node.name
+  // If the host has the right name, another member that ran with a copy of its data has renamed it in etcd's list.
+  const isRenamed = hostState !== undefined && memberNameOn(cluster, hostState) === node.name
   if (isRenamed) {
     // No quorum check protects this command.
     const stops = othersHaveQuorum(cluster, node.name, observed) ? '' : ', which interrupts the writes of the cluster'
@@ -193,53 +214,67 @@ function differs(cluster: Cluster, node: Node, member: MemberEntry, observed: Ob
   ])
 }
 
-/** While TLS is being enabled, some members are known by https and others still by http. */
+/** While TLS is being enabled (`tls.plain` is set), some members are known by https and others still by http. */
 function hasDesiredProtocol({ tls, ...rest }: Cluster, node: Node, { peerUrls }: MemberEntry): boolean {
   const { protocol } = new URL(peerUrl({ tls, ...rest }, node))
   return tls.plain !== undefined || peerUrls.some((url) => url.startsWith(protocol))
 }
 
-function moved(cluster: Cluster, node: Node, now: string, observed: ObservedState): Problem[] {
+/** Explains why etcd lists the member at another URL than the inventory, and advises for the most likely cause. */
+function addressProblems(cluster: Cluster, node: Node, listedUrl: string, observed: ObservedState): Problem[] {
   const { name } = node
   const desired = peerUrl(cluster, node)
-  const [before, after] = [new URL(now), new URL(desired)]
-  const message = `etcd knows ${name} at ${now}, the inventory says ${desired}`
-  if (before.protocol !== after.protocol) {
+  const oldUrl = new URL(listedUrl)
+  const newUrl = new URL(desired)
+  const message = `etcd knows ${name} at ${listedUrl}, the inventory says ${desired}`
+  if (oldUrl.protocol !== newUrl.protocol) {
     const next =
-      after.protocol === 'https:'
+      newUrl.protocol === 'https:'
         ? suggest`tls enable`
         : 'TLS cannot be disabled: data and keys would cross the network unencrypted'
     return refused(name, { code: 'address-differs', message }, [next])
   }
   const { address } = node.peer
-  const other = memberList(observed)?.find((member) => member.peerUrls[0] !== now && isAt(cluster, node, member))
+  // The inventory gives this node the address of another member.
+  const other = memberList(observed)?.find((member) => member.peerUrls[0] !== listedUrl && isAt(cluster, node, member))
   if (other !== undefined)
-    return mistaken(cluster, node, message, [
+    return addressMistake(cluster, node, message, [
       `correct the address of ${name}: ${address} is the address of ${other.name || other.id}`,
       `or, if the hosts have swapped addresses: move one of them to a third address first, with ${suggest`change-ip`}`,
     ])
-  const on = reached(observed, name)
-  if (on !== undefined && isVacant(clusterOn(cluster, node), on))
-    return mistaken(cluster, node, `${message}, where ${name} has no data`, [
+  const hostState = reached(observed, name)
+  // The address in the inventory leads to a host without a member: it is mistyped, or meant for a replacement.
+  if (hostState !== undefined && isVacant(clusterOn(cluster, node), hostState))
+    return addressMistake(cluster, node, `${message}, where ${name} has no data`, [
       `correct the address of ${name}`,
       `or, if the previous host is lost: ${suggest`member replace ${name}`}`,
     ])
-  const stands = presentEndpoints(cluster, name, observed)
+  // Otherwise the member is meant to move.
+  const configured = configuredEndpoints(cluster, name, observed)
   const id = memberOfNode(cluster, name, observed)?.id
   // `change-ip` has nothing to move if only etcd's list was changed, by `etcdctl member update`.
   const command =
-    id !== undefined && stands !== undefined && sameEndpoints(stands, node)
+    id !== undefined && configured !== undefined && sameEndpoints(configured, node)
       ? suggest`exec --sudo --on ${name} -- ${layoutOf(cluster).wrapper} member update ${id} --peer-urls ${desired}`
-      : changeIpLine(node, [before, after], stands)
-  return mistaken(cluster, node, message, [command, `or, if the inventory is wrong: correct the address of ${name}`], 1)
+      : changeIpLine(node, [oldUrl, newUrl], configured)
+  return addressMistake(
+    cluster,
+    node,
+    message,
+    [command, `or, if the inventory is wrong: correct the address of ${name}`],
+    1,
+  )
 }
 
-/** `correction`: the index of the next step that corrects the line in the inventory. */
-function mistaken(cluster: Cluster, node: Node, message: string, next: string[], correction = 0): Problem[] {
+/**
+ * Builds the error about a node's address in the inventory. `correction` is the index of the line in `next` that says
+ * to correct the inventory; that line later gets the file name and line number as a prefix.
+ */
+function addressMistake(cluster: Cluster, node: Node, message: string, next: string[], correction = 0): Problem[] {
   return [
     {
       error: new InventoryMistake({
-        place: { ...placeOf(cluster, node), correction },
+        place: { ...nodeKeyLocation(cluster, node), correction },
         code: 'address-differs',
         message,
         host: node.name,
@@ -250,9 +285,10 @@ function mistaken(cluster: Cluster, node: Node, message: string, next: string[],
   ]
 }
 
-function presentEndpoints(cluster: Cluster, name: NodeName, observed: ObservedState): Endpoints | undefined {
-  const on = reached(observed, name)
-  return on && endpointsOn(cluster, on)
+/** The endpoints in the settings on the node's host. */
+function configuredEndpoints(cluster: Cluster, name: NodeName, observed: ObservedState): Endpoints | undefined {
+  const hostState = reached(observed, name)
+  return hostState && endpointsOn(cluster, hostState)
 }
 
 function refused(host: string, headline: Headline, next: string[]): Problem[] {

@@ -5,7 +5,7 @@ import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutNode } from '#inventory/without-node.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { stateOfMember } from '#observe/member-state.ts'
 import { isHealthy, isRemoved, waitsForPeers } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -15,6 +15,7 @@ import { typedOperation } from '../typed-operation.ts'
 // A removal deletes the node from the inventory before etcd removes the member. If the quorum is lost in between, the
 // removal cannot continue, and neither `start` nor `recover` knows the member that they need. `--abort` brings it back.
 
+/** A `member remove` that cannot continue, with the error that explains the way out. */
 export interface Stall {
   /** The leaving member. */
   name: NodeName
@@ -23,7 +24,7 @@ export interface Stall {
   error: DeployError
 }
 
-/** Like `findStall`, but only if the node has left the inventory. Otherwise the usual repairs know it. */
+/** Like `findStall`, but only if the node has left the inventory. Otherwise the usual advice for repairs covers it. */
 export function stalledRemoval(
   inventory: Cluster,
   record: OperationRecord | undefined,
@@ -33,7 +34,10 @@ export function stalledRemoval(
   return inventory.nodes.some(({ name }) => name === stall?.name) ? undefined : stall
 }
 
-/** Without quorum, etcd lists no members. But the others wait for this one, so it still votes. */
+/**
+ * Returns the voters during a stalled removal. etcd lists no members without quorum, but the others wait for the
+ * leaving member, so it still counts as a voter.
+ */
 export function votersDuring({ nodes }: Cluster, stall: Stall | undefined): NodeName[] | undefined {
   return stall?.needs === 'vote' ? [...nodes.map(({ name }) => name), stall.name] : undefined
 }
@@ -41,10 +45,14 @@ export function votersDuring({ nodes }: Cluster, stall: Stall | undefined): Node
 /** Finds out whether this operation is a removal that the other members cannot finish by themselves. */
 export function findStall(cluster: Cluster, record: OperationRecord, observed: ObservedState): Stall | undefined {
   const operation = typedOperation(record)
-  if (operation.name !== 'member remove' || reachedHosts(observed).some(([, on]) => isHealthy(on))) return undefined
+  if (operation.name !== 'member remove' || reachedHosts(observed).some(([, hostState]) => isHealthy(hostState)))
+    return undefined
   const { node: name, oldId = '' } = operation
-  // Only the controller's record has the node, and only if the inventory had it.
+  // The record keeps the leaving node as the inventory had it. That is absent if the inventory never had the node, and
+  // in the hosts' copies of the record.
   const node = record.args['host'] as Node | undefined
+  // There is no stall if etcd no longer has the member, or if the inventory never had its node. The latter is unknown
+  // for a record that only the hosts have (`claimed`).
   if (oldId === '' || isRemoved(oldId, observed) || (node === undefined && record.claimed !== true)) return undefined
   const rest = withoutNode(cluster, name)
   const others = rest.nodes.map((each) => each.name)
@@ -57,19 +65,22 @@ export function findStall(cluster: Cluster, record: OperationRecord, observed: O
     `then ${suggest`status`} shows the way to a quorum`,
   ]
   const waiting = others.filter((other) => waitsForPeers(reached(observed, other))).length
-  // These members are too few before the removal. After it, they would have elected a leader.
+  // The waiting members would be a quorum after the removal, but not before it. As they have no leader, the removal has
+  // not happened.
   if (waiting >= quorumOf(others.length) && waiting < quorumOf(others.length + 1))
     return stall(
       'vote',
       `the cluster has lost its quorum before ${name} was removed, and the others wait for it`,
       cancel,
     )
+  // The remaining case is that the leaving member may have the only data.
   if (!others.every((other) => ['lost', 'without data'].includes(stateOfMember(cluster, other, observed).kind)))
     return undefined
-  const [lost, own] = ['the other members do not answer or have no data', reached(observed, name)]
+  const lost = 'the other members do not answer or have no data'
+  const leavingHost = reached(observed, name)
   if (observed.hosts.get(name)?.kind === 'unreachable') return undefined
   // Most commands do not read a host that the inventory lacks.
-  if (own === undefined || hasWholeMember(clusterOn(cluster, node ?? name), own))
+  if (leavingHost === undefined || hasCompleteData(clusterOn(cluster, node ?? name), leavingHost))
     return stall('data', `${lost}, but ${name} may have a copy, as its removal is unfinished`, [
       'if they can be repaired, do that, and finish the removal. Otherwise:',
       ...cancel,

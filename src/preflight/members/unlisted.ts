@@ -1,10 +1,10 @@
 import { suggest } from '#base/suggest.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { quorumOf } from '#etcd/quorum.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
-import { isHealthy, matchedMembers, memberList, nameOf } from '#observe/members.ts'
+import { isHealthy, matchedMembers, memberList, voterName } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 
 export type UnlistedMember = MemberEntry
@@ -15,7 +15,7 @@ export function unlistedMembers(cluster: Cluster, observed: ObservedState): Unli
 }
 
 /** What happens to these members after `down` has removed all others. */
-export function fateAlone(observed: ObservedState, members: readonly UnlistedMember[]): string {
+export function fateAfterDownText(observed: ObservedState, members: readonly UnlistedMember[]): string {
   const voters = memberList(observed)?.filter(({ isLearner }) => !isLearner).length ?? 0
   const staying = members.filter(({ isLearner }) => !isLearner).length
   return staying < quorumOf(voters)
@@ -25,8 +25,8 @@ export function fateAlone(observed: ObservedState, members: readonly UnlistedMem
 
 /** `node4 (10.0.0.4:2380)` */
 export function memberText({ id, name, peerUrls }: MemberEntry): string {
-  const places = peerUrls.map((url) => new URL(url).host).join(', ')
-  return `${name || id} (${places})`
+  const addresses = peerUrls.map((url) => new URL(url).host).join(', ')
+  return `${name || id} (${addresses})`
 }
 
 /**
@@ -34,7 +34,8 @@ export function memberText({ id, name, peerUrls }: MemberEntry): string {
  * because one of the two has replaced the other.
  */
 export function unlistedAdvice(cluster: Cluster, observed: ObservedState, member: MemberEntry): string[] {
-  const called = nameOf(cluster, observed, member)
+  // How commands address this member: by its name, or by its ID if the name is missing or ambiguous.
+  const called = voterName(cluster, observed, member)
   const { name } = member
   if (name === '' || called === name) return [addToNodes(cluster, member)]
   const text = memberText(member)
@@ -49,8 +50,8 @@ export function unlistedAdvice(cluster: Cluster, observed: ObservedState, member
 }
 
 function addToNodes({ file }: Pick<Cluster, 'file'>, { id, name, peerUrls, clientUrls }: MemberEntry): string {
-  const peer = placeIn(peerUrls[0] ?? '')
-  const client = placeIn(clientUrls[0] ?? '') ?? (peer && { address: peer.address, port: 2379 })
+  const peer = socketAddressIn(peerUrls[0] ?? '')
+  const client = socketAddressIn(clientUrls[0] ?? '') ?? (peer && { address: peer.address, port: 2379 })
   if (peer === undefined || client === undefined) return `add ${name || id} to nodes in ${file}`
   return `add it to nodes in ${file}: ${nodeEntry(name || id, { peer, client })}`
 }

@@ -4,7 +4,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { lacksData } from '#observe/data/member-data.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { isHealthy, learnersLeft } from '#observe/members.ts'
+import { isHealthy, remainingLearners } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { unmounted } from '../data/missing.ts'
 import { typedOperation } from '../typed-operation.ts'
@@ -16,29 +16,40 @@ export function recoverAdvice(lost: readonly NodeName[]): string {
   return `if ${lost.join(' and ')} cannot be repaired, form a new cluster with the data that is left: ${suggest`recover --gone ${lost.join(',')}`}`
 }
 
+/** The hosts that may be lost: nothing answers at their SSH address, and no member is connected to their member. */
 export function lostHosts(cluster: Cluster, observed: ObservedState): NodeName[] {
   return cluster.nodes.map(({ name }) => name).filter((name) => mayBeLost(cluster, name, observed))
 }
 
 /** Whether no quorum can form unless a lost host returns. `known` names the members, if they differ from the nodes. */
 export function isQuorumLost(cluster: Cluster, observed: ObservedState, known?: readonly NodeName[]): boolean {
-  // Members may serve although their hosts refuse the login.
-  if (reachedHosts(observed).some(([, on]) => isHealthy(on))) return false
-  const [lost, empty] = [lostHosts(cluster, observed), emptyHosts(cluster, observed)]
-  // A node without data may never have joined.
+  // One healthy member proves a quorum, however many hosts are unreachable: members may serve although their hosts
+  // refuse the SSH login.
+  if (reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))) return false
+  const lost = lostHosts(cluster, observed)
+  const empty = emptyHosts(cluster, observed)
+  // Without quorum, etcd returns no member list, so the members are estimated from the nodes. Leave out a node without
+  // data, which may never have joined, and one that an unfinished operation may have removed already.
   const unsure = [...empty, ...possiblyRemovedMembers(cluster, observed)]
   const members = known ?? cluster.nodes.map(({ name }) => name).filter((name) => !unsure.includes(name))
-  const left = members.filter((name) => !lost.includes(name) && !empty.includes(name))
-  const learners = learnersLeft(observed)
-  return members.some((name) => lost.includes(name)) && left.length - learners < quorumOf(members.length - learners)
+  const remaining = members.filter((name) => !lost.includes(name) && !empty.includes(name))
+  // Learners are among these members, but have no vote.
+  const learners = remainingLearners(observed)
+  return (
+    members.some((name) => lost.includes(name)) && remaining.length - learners < quorumOf(members.length - learners)
+  )
 }
 
 /** The hosts that answer, but have no data for a vote. A restore empties hosts on purpose, and fills them again. */
 function emptyHosts(cluster: Cluster, observed: ObservedState): NodeName[] {
   const record = unfinishedOperation(observed, undefined)
   if (record !== undefined && typedOperation(record).name === 'restore') return []
-  return reachedHosts(observed).flatMap(([name, on]) => {
-    const own = clusterOn(cluster, name)
-    return on.etcd?.status === undefined && lacksData(own, on) && unmounted(own, on).length === 0 ? name : []
+  return reachedHosts(observed).flatMap(([name, hostState]) => {
+    const hostCluster = clusterOn(cluster, name)
+    return hostState.etcd?.status === undefined &&
+      lacksData(hostCluster, hostState) &&
+      unmounted(hostCluster, hostState).length === 0
+      ? name
+      : []
   })
 }

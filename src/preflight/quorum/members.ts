@@ -1,33 +1,38 @@
 import { suggest } from '#base/suggest.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
-import { mayAdd, mayRemove, type Verdict } from '#etcd/quorum.ts'
+import { mayAdd, mayRemove, type QuorumVerdict } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { mayBeLost } from '#observe/member-state.ts'
-import { memberList, nameOf, voters } from '#observe/members.ts'
+import { isHealthy, memberList, voterName, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { linkAdvice } from '../link-advice.ts'
 import { repairLine } from '../repairs.ts'
-import { repairsNow } from '../unfinished.ts'
+import { admittedRepairs } from '../unfinished.ts'
 import { isQuorumLost, lostHosts, recoverAdvice } from './lost.ts'
+import { refusalsOfStop } from './stop-checks.ts'
 
+/** Returns the reasons why a member cannot be added now, with advice to repair the members that may be dead. */
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = voters(withoutNode(cluster, name), observed)
-  const away = all.filter(({ health }) => health !== 'healthy').map((voter) => voter.name)
-  const dead = away.filter((voter) => isReadOrLost(cluster, voter, observed))
-  return refused(
+  const unhealthy = all.filter(({ health }) => health !== 'healthy').map((voter) => voter.name)
+  const possiblyDead = unhealthy.filter((voter) => mayBeDead(cluster, voter, observed))
+  return refusalOfVerdict(
     mayAdd(all, cluster.version),
     name,
     'cannot be added now',
-    away.length === all.length
+    // If no member is healthy, there is no quorum for any of these repairs.
+    unhealthy.length === all.length
       ? []
-      : dead.flatMap((each) => {
-          const repairs = repairsNow(cluster, each, observed)
+      : possiblyDead.flatMap((each) => {
+          const repairs = admittedRepairs(cluster, each, observed)
+            // A member that the inventory lacks can only be removed.
             .filter(({ command }) => command === 'member remove' || cluster.nodes.some((node) => node.name === each))
             .map((repair) =>
               repairLine(
+                // If the host answers, the member can be rebuilt there, so the advice needs no `--with ADDRESS`.
                 repair.command === 'member replace' && reached(observed, each)
                   ? { ...repair, namesOtherHost: false }
                   : repair,
@@ -38,59 +43,76 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
   )
 }
 
-/** Reasons why a member cannot be removed and added again now: both need a quorum of the others. */
+/** Returns the first reason why a member cannot be removed and added again now: both need a quorum of the others. */
 export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = linkedVoters(cluster, observed)
-  if (all.every((voter) => voter.name === name)) return onlyMember(name, 'replaced')
+  if (all.every((voter) => voter.name === name)) return onlyMemberRefusal(name, 'replaced')
   return [
-    ...refused(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
-    ...refused(
+    ...refusalOfVerdict(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
+    ...refusalOfVerdict(
       mayAdd(
         all.filter((voter) => voter.name !== name),
         cluster.version,
       ),
       name,
       'cannot be replaced now: it could be removed, but not added again',
-      all.some((voter) => voter.name === name && voter.health !== 'healthy') && isReadOrLost(cluster, name, observed)
+      all.some((voter) => voter.name === name && voter.health !== 'healthy') && mayBeDead(cluster, name, observed)
         ? [`if they are lost too: ${suggest`member remove ${name}`}, and add it again after their replacement`]
         : [],
     ),
+    ...checkStopForRemoval(cluster, name, observed),
   ].slice(0, 1)
 }
 
 /** Returns the reasons why the member with this ID cannot be removed now, or none if etcd no longer lists it. */
 export function checkQuorumToRemove(
   cluster: Cluster,
-  { id, name: called }: Pick<RemovedMember, 'id' | 'name'>,
+  { id, name: givenName }: Pick<RemovedMember, 'id' | 'name'>,
   observed: ObservedState,
 ): Problem[] {
   const members = memberList(observed)
-  if (members === undefined) return withoutList(cluster, called, observed)
+  if (members === undefined) return refusalWithoutMemberList(cluster, givenName, observed)
   const member = members.find((each) => each.id === id)
   if (member === undefined) return []
-  const name = nameOf(cluster, observed, member)
+  const name = voterName(cluster, observed, member)
   const all = linkedVoters(cluster, observed)
   const others = all.filter((voter) => voter.name !== name)
-  if (others.length === 0) return lastVoter(name, members.length > 1)
-  const dead = others.filter(
+  if (others.length === 0) return lastVoterRefusal(name, members.length > 1)
+  const possiblyDead = others.filter(
     (other) =>
       other.health !== 'healthy' &&
       mayRemove(other.name, all).kind === 'may' &&
-      isReadOrLost(cluster, other.name, observed),
+      mayBeDead(cluster, other.name, observed),
   )
-  const unlisted = others.filter((other) => cluster.nodes.every((node) => node.name !== other.name))
-  return refused(mayRemove(name, all), name, 'cannot be removed now', [
-    ...unlisted.map((other) => `the health of ${other.name} is unknown: add it to the inventory until it is removed`),
-    ...dead.map((other) => `or remove the dead member first: ${suggest`member remove ${other.name}`}`),
+  const notInInventory = others.filter((other) => cluster.nodes.every((node) => node.name !== other.name))
+  const quorumProblems = refusalOfVerdict(mayRemove(name, all), name, 'cannot be removed now', [
+    ...notInInventory.map(
+      (other) => `the health of ${other.name} is unknown: add it to the inventory until it is removed`,
+    ),
+    ...possiblyDead.map((other) => `or remove the dead member first: ${suggest`member remove ${other.name}`}`),
   ])
+  return [...quorumProblems, ...checkStopForRemoval(cluster, name, observed)]
 }
 
-/** A member is not dead only because its host refuses the login. */
-function isReadOrLost(cluster: Cluster, voter: string, observed: ObservedState): boolean {
+/**
+ * A removal stops the member, so the checks before each stop apply, but only to a healthy member: they must not block a
+ * repair. Reasons that `--allow-downtime` would override are dropped, as naming the member is consent enough.
+ */
+function checkStopForRemoval(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  if (!isHealthy(reached(observed, name))) return []
+  const stop = { kind: 'removal', member: name, host: name, tried: `remove ${name} from the cluster` } as const
+  return refusalsOfStop(cluster, stop, observed).filter(({ allowedBy }) => allowedBy === undefined)
+}
+
+/**
+ * Whether an unhealthy member may be dead: its host answers and shows it unhealthy, or the host itself may be lost. If
+ * the host only refuses the SSH login, the member may be working, so its removal must not be advised.
+ */
+function mayBeDead(cluster: Cluster, voter: string, observed: ObservedState): boolean {
   return observed.hosts.get(voter)?.kind !== 'unreachable' || mayBeLost(cluster, voter, observed)
 }
 
-function lastVoter(name: string, withLearners: boolean): Problem[] {
+function lastVoterRefusal(name: string, withLearners: boolean): Problem[] {
   return refusalOn(name, {
     message: `${name} cannot be removed: it is the only voter, and the cluster would end`,
     tried: 'count the voters',
@@ -104,7 +126,7 @@ function lastVoter(name: string, withLearners: boolean): Problem[] {
   })
 }
 
-function onlyMember(name: NodeName, what: string): Problem[] {
+function onlyMemberRefusal(name: NodeName, what: string): Problem[] {
   return refusalOn(name, {
     message: `${name} cannot be ${what}: it is the only member with a vote, so no other one has its data`,
     tried: 'count the voters',
@@ -116,11 +138,16 @@ function onlyMember(name: NodeName, what: string): Problem[] {
 }
 
 /**
- * Without quorum, etcd neither returns its member list nor removes a member. The healthy nodes of the inventory show
- * how many are missing.
+ * The refusal if no member returns the member list, which needs a quorum like the removal itself. The votes are then
+ * counted from the nodes of the inventory.
  */
-export function withoutList(cluster: Cluster, name: NodeName, observed: ObservedState, what = 'removed'): Problem[] {
-  if (cluster.nodes.every((node) => node.name === name)) return onlyMember(name, what)
+export function refusalWithoutMemberList(
+  cluster: Cluster,
+  name: NodeName,
+  observed: ObservedState,
+  what = 'removed',
+): Problem[] {
+  if (cluster.nodes.every((node) => node.name === name)) return onlyMemberRefusal(name, what)
   const verdict = mayRemove(name, voters(cluster, observed))
   return refusalOn(name, {
     message: `${name} cannot be ${what} now: no member returns the member list, which needs quorum`,
@@ -133,7 +160,7 @@ export function withoutList(cluster: Cluster, name: NodeName, observed: Observed
   })
 }
 
-function refused(verdict: Verdict, host: NodeName, what: string, next: string[]): Problem[] {
+function refusalOfVerdict(verdict: QuorumVerdict, host: NodeName, what: string, next: string[]): Problem[] {
   if (verdict.kind !== 'refused') return []
   if (verdict.because === 'links-are-down')
     return refusalOn(host, {

@@ -1,6 +1,6 @@
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { memberOfNode } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { operationNodes } from '../typed-operation.ts'
@@ -10,7 +10,9 @@ import { unfinishedOperation } from '../unfinished.ts'
 export function possiblyRemovedMembers(cluster: Cluster, observed: ObservedState): NodeName[] {
   return operationNodes(unfinishedOperation(observed, undefined)).filter((name) => {
     if (memberOfNode(cluster, name, observed)?.isLearner === false) return false
-    const on = reached(observed, name)
-    return on !== undefined && on.process === undefined && hasWholeMember(clusterOn(cluster, name), on)
+    const hostState = reached(observed, name)
+    return (
+      hostState !== undefined && hostState.process === undefined && hasCompleteData(clusterOn(cluster, name), hostState)
+    )
   })
 }

@@ -7,8 +7,9 @@ import type { ObservedState } from '#observe/state.ts'
 import { failedLinkProblem } from '../peer-links.ts'
 
 /**
- * Refuses to stop a healthy voter that could not join again. It may only live on connections that were opened before
- * the DNS failed, or before a firewall was changed. It needs a link with the leader, or as the leader with a quorum.
+ * Refuses to stop a healthy voter that could not join again. It may be healthy only through connections that were
+ * opened before DNS failed or a firewall was changed. To rejoin, a follower needs a link with the leader, and the
+ * leader needs links with a quorum.
  */
 export function checkRejoin(cluster: Cluster, name: NodeName, observed: ObservedState): Problem | undefined {
   const all = linkedVoters(cluster, observed)
@@ -22,6 +23,7 @@ export function checkRejoin(cluster: Cluster, name: NodeName, observed: Observed
     .map(({ name: other, leads }) => ({ leads, failure: between(name, other) ?? between(other, name) }))
   const cutOff = others.filter(({ failure }) => failure !== undefined)
   const hasQuorum = 1 + others.length - cutOff.length >= quorumOf(all.length)
+  // If another member leads, only the link with it counts. Otherwise any failed link counts, if too few are left.
   const { failure } = others.find(({ leads }) => leads) ?? (hasQuorum ? undefined : cutOff[0]) ?? {}
   if (failure === undefined) return undefined
   const { error } = failedLinkProblem(cluster, failure, observed)

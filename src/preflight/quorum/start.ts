@@ -7,11 +7,12 @@ import { reached, type ObservedState } from '#observe/state.ts'
 import { operationNodes } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
 
-/** Members that start without a quorum would only wait for the others. */
+/** Refuses a start if too few members would run for a quorum, as they would only wait for the others. */
 export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targets: ReadonlySet<NodeName>): Problem[] {
   const all = voters(cluster, observed)
   const running = all.filter(({ name, health }) => health === 'healthy' || runs(name))
-  const started = all.filter(({ name }) => !running.some((each) => each.name === name) && isStarted(name))
+  const started = all.filter(({ name }) => !running.some((each) => each.name === name) && willBeStarted(name))
+  // Count one voter less if a node may have no vote.
   const needed = quorumOf(all.length - Number(all.some(({ name }) => mayLackVote(name, observed))))
   if (running.length + started.length >= needed) return []
   const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined).map(({ name }) => name)
@@ -33,16 +34,20 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
   })
 
   function runs(name: string): boolean {
-    const on = memberHost(cluster, name, observed)
-    return on?.process !== undefined && on.apart === undefined
+    const hostState = memberHost(cluster, name, observed)
+    // A member that is `apart` runs as a separate cluster, and adds no vote.
+    return hostState?.process !== undefined && hostState.apart === undefined
   }
 
-  function isStarted(name: string): boolean {
+  function willBeStarted(name: string): boolean {
     return targets.has(name) && memberHost(cluster, name, observed) !== undefined
   }
 }
 
-/** Without a member list, every node counts as a voter. But that of an unfinished change of members may have no vote. */
+/**
+ * Without a member list, every node counts as a voter. But a node that an unfinished operation adds, removes or
+ * replaces may have no vote.
+ */
 function mayLackVote(name: NodeName, observed: ObservedState): boolean {
   return memberList(observed) === undefined && operationNodes(unfinishedOperation(observed, undefined)).includes(name)
 }

@@ -2,8 +2,8 @@ import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { clientPrograms, type ProgramName } from '#etcd/client-programs.ts'
+import { isSince } from '#etcd/releases/flags.ts'
 import { statusNeedsRoot, statusOpenSince, morePermissionChecksSince } from '#etcd/releases/root-calls.ts'
-import { isSince } from '#etcd/settings/flags.ts'
 import type { Auth, AuthUser } from '#inventory/model.ts'
 import { usersOfProgram } from '#inventory/program-users.ts'
 
@@ -21,8 +21,10 @@ export function lockoutProblems(auth: Auth | undefined, from: string, to: string
 }
 
 interface Lockout {
+  /** Whether this release of etcd has the stricter behaviour. */
   affects: (version: string) => boolean
   programs: readonly ProgramName[]
+  /** Whether this user keeps working nevertheless. */
   spares?(user: AuthUser): boolean
   what: string
   next: () => string

@@ -6,36 +6,43 @@ import { task } from '#engine/task.ts'
 import type { ClientConnection, ClientReading } from '#observe/clients/parse.ts'
 import { readClients } from '#observe/clients/read.ts'
 import type { WatchedStep, Watching } from './before.ts'
-import { connectionsHit } from './cut.ts'
-import { clientsText, maxShown, namesAt, needsOf, rejectedWarning } from './text.ts'
-import { verdictOn, type Verdict } from './verdict.ts'
+import { connectionsHit } from './disruption.ts'
+import { clientsText, maxShown, namesAt, clientNeedsText, rejectedWarning } from './text.ts'
+import { verdictOn, type ClientsVerdict } from './verdict.ts'
 import { noteLost } from './write-notes.ts'
 
 /**
- * Waits for the clients that were connected before the steps of a command, and names those that are not back. The exit
- * code is 4 if etcd rejects a known client because of these steps.
+ * Waits for the etcd clients that were connected before the steps of a command, and names those that are not back.
+ * Returns the exit code 4 (needs attention) if etcd rejects a real client because of these steps.
+ *
+ * Each step has a `reading` of the connections and rejected handshakes before it. Its `disruption`
+ * describes how the step can lock clients out, and is undefined if the step only restarts members.
  */
 export async function reportClients(steps: readonly WatchedStep[]): Promise<ExitCode> {
   const last = steps.at(-1)
   if (last === undefined) return exitCode.done
   const { session } = last
   const { cluster, emit } = session
-  const cut = steps.findLast((step) => step.cut !== undefined)?.cut
-  const known = steps.flatMap(({ reading }) => reading.connections)
+  const disruption = steps.findLast((step) => step.disruption !== undefined)?.disruption
+  const earlierConnections = steps.flatMap(({ reading }) => reading.connections)
   const atRisk = steps.flatMap((step) => {
-    if (step.cut === undefined) return []
-    return step.cut.hits === undefined ? known : connectionsHit(step.reading.connections, step.cut.hits)
+    if (step.disruption === undefined) return []
+    // If the step affects only some connections, `affects` selects them. Otherwise every client is at risk.
+    return step.disruption.affects === undefined
+      ? earlierConnections
+      : connectionsHit(step.reading.connections, step.disruption.affects)
   })
   const { reading, rejected, missing } = await awaitClients(session, atRisk)
+  // The callers that could connect before (`isNew`), and are evidently clients rather than port scans (`isKnown`).
   const cutOff = rejected.filter(({ isNew, isKnown }) => isNew && isKnown)
   const missingNames = missing.flatMap((address) => namesAt(cluster, address, atRisk))
 
   for (const client of rejected.slice(0, maxShown))
-    emit({ type: 'warning', ...rejectedWarning(cluster, client, known) })
+    emit({ type: 'warning', ...rejectedWarning(cluster, client, earlierConnections) })
   const unread = [...new Set(Object.values(reading.unread).flat())].filter(
     (name) => session.connections.get(name)?.kind === 'connected',
   )
-  if (unread.length > 0 && known.length > 0)
+  if (unread.length > 0 && earlierConnections.length > 0)
     emit({
       type: 'warning',
       code: 'clients-unknown',
@@ -48,13 +55,15 @@ export async function reportClients(steps: readonly WatchedStep[]): Promise<Exit
       code: 'client-missing',
       message: `these clients were connected before, and have not returned within ${waitMs / 1000} s: ${clientsText(cluster, missing, atRisk)}`,
       next: [
-        ...(cut?.fix ?? []),
-        ...(cut?.change === undefined ? [] : [needsOf(missingNames, cut.change)]),
+        ...(disruption?.fix ?? []),
+        ...(disruption?.change === undefined ? [] : [clientNeedsText(missingNames, disruption.change)]),
         `to check again: ${suggest`status`}`,
       ],
     })
+  // Record these clients on the hosts, so that `status` keeps reporting them.
   await noteLost(session, reading, [...cutOff.map(({ address }) => address), ...missing])
-  const hasHarmed = cutOff.some(({ reason }) => reason !== cut?.intends) || steps.some((step) => step.hasBrokenLogins)
+  // A rejection that the step intends, as after a revocation, is no harm.
+  const hasHarmed = cutOff.some(({ reason }) => reason !== disruption?.intends)
   return hasHarmed ? exitCode.differs : exitCode.done
 }
 
@@ -62,28 +71,29 @@ export async function reportClients(steps: readonly WatchedStep[]): Promise<Exit
 export async function awaitClients(
   session: Watching,
   awaited?: readonly ClientConnection[],
-): Promise<Verdict & { reading: ClientReading }> {
+): Promise<ClientsVerdict & { reading: ClientReading }> {
   const before = session.watched.map(({ reading }) => reading)
-  const hasCut = session.watched.some(({ cut }) => cut !== undefined)
+  const hasDisruption = session.watched.some(({ disruption }) => disruption !== undefined)
   let reading = await readClients(session)
   const after = [reading]
-  let verdict = verdictOn({ before, after, hasCut, awaited })
+  let verdict = verdictOn({ before, after, hasDisruption, awaited })
+  // If no member's connections could be read, no client can be called missing.
   if (reading.unread.connections.length === session.cluster.nodes.length) return { ...verdict, missing: [], reading }
   if (!verdict.isSettled && before.length > 0)
     await readClientsUntil(session, (next) => {
       reading = next
       after.push(next)
-      verdict = verdictOn({ before, after, hasCut, awaited })
+      verdict = verdictOn({ before, after, hasDisruption, awaited })
       return verdict.isSettled
     })
   return { ...verdict, reading }
 }
 
-/** Also returns when the time is up. */
+/** Reads the clients once a second, until `isDone` returns true or the time is up. */
 export function readClientsUntil(session: Watching, isDone: (reading: ClientReading) => boolean): Promise<void> {
   return task(session.emit, { id: 't-clients', what: 'wait for the clients' }, async () => {
     const endMs = Date.now() + waitMs
-    for (let left = waitMs / intervalMs; left > 0 && Date.now() < endMs; left--) {
+    for (let attemptsLeft = waitMs / intervalMs; attemptsLeft > 0 && Date.now() < endMs; attemptsLeft--) {
       await sleep(intervalMs, undefined, { signal: session.signal }).catch(() => {})
       if (isDone(await readClients(session))) return
     }

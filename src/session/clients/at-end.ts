@@ -5,15 +5,15 @@ import { PausedForClients } from './watch-restarts.ts'
 
 /** Calls `reportClients` for a command that has ended with `code`, and returns its final exit code. */
 export async function reportClientsAfter(code: ExitCode, steps: readonly WatchedStep[]): Promise<ExitCode> {
-  const ofClients = await reportClients(steps)
-  return code === exitCode.done ? ofClients : code
+  const clientsCode = await reportClients(steps)
+  return code === exitCode.done ? clientsCode : code
 }
 
 /**
- * A command that fails after its changes may have cut clients off too. Without this check, `status` would not know
- * that they were clients. It never throws, as the user needs the error of the command.
+ * Checks the clients after a failed command, which may have disconnected some. Without this, `status` would not know
+ * that those addresses were clients. Never throws, so that the command's own error is reported.
  */
 export async function reportClientsAfterFailure(error: unknown, steps: readonly WatchedStep[]): Promise<void> {
-  // This pause has named and noted the clients itself.
+  // A pause for clients has already reported and recorded them.
   if (!(error instanceof PausedForClients)) await reportClients(steps).catch(() => {})
 }

@@ -1,51 +1,57 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
 import type { NodeName } from '#inventory/model.ts'
-import { socketsIn, type Socket } from '#inventory/network/listening.ts'
+import { listenSockets, type ListenSocket } from '#inventory/network/listening.ts'
 import { isWildcard } from '#inventory/network/urls.ts'
 import type { ClientConnection } from '#observe/clients/parse.ts'
-import type { Cut } from './cut.ts'
+import type { Disruption } from './disruption.ts'
 
 type Environment = Readonly<Record<string, string>>
 
 /** The settings of a running member, and those with which it will restart. */
-export interface Restart {
+export interface SettingsRestart {
   member: NodeName
   running: Environment
   desired: Environment
 }
 
 /**
- * Returns undefined if the new settings serve every client that the running members serve. `lostNames` are those that
- * the members' certificates will no longer have.
+ * Describes how a restart with new settings can lock out clients, or returns undefined if it cannot. `lostNames` are
+ * the names that the members' certificates will no longer have.
  */
-export function cutBySettings(restarts: readonly Restart[], lostNames: readonly string[] = []): Cut | undefined {
-  const demands = [...new Set(restarts.flatMap(newDemands))]
-  const closed = [...new Set(restarts.flatMap(closedSockets).map(urlOf))]
+export function disruptionBySettings(
+  restarts: readonly SettingsRestart[],
+  lostNames: readonly string[] = [],
+): Disruption | undefined {
+  const restrictions = [...new Set(restarts.flatMap(newRestrictions))]
+  const closedUrls = [...new Set(restarts.flatMap(closedSockets).map(urlOf))]
   const parts = [
-    ...(closed.length > 0 ? [`close ${closed.join(', ')}`] : []),
-    ...(demands.length > 0 ? [`change ${demands.map(flagOf).join(', ')}`] : []),
+    ...(closedUrls.length > 0 ? [`close ${closedUrls.join(', ')}`] : []),
+    ...(restrictions.length > 0 ? [`change ${restrictions.map(flagOf).join(', ')}`] : []),
     ...(lostNames.length > 0 ? [`drop ${lostNames.join(', ')} from their certificates`] : []),
   ]
   if (parts.length === 0) return undefined
-  const isClosed = ({ member, endpoint }: ClientConnection): boolean =>
+  // A connection's `endpoint` has only an address and a port. Whether it uses TLS follows from the socket.
+  const losesSocket = ({ member, endpoint }: ClientConnection): boolean =>
     restarts.some(
       (restart) =>
         restart.member === member &&
         socketsOf(restart.running).some(
-          (socket) => serves(socket, { ...socket, ...endpoint }) && !isKept(restart, { ...socket, ...endpoint }),
+          (socket) => serves(socket, { ...socket, ...endpoint }) && !staysOpen(restart, { ...socket, ...endpoint }),
         ),
     )
   return {
     what: `the members will ${parts.join(' and ')}`,
     fix: [`give the clients settings and files that fit: ${suggest`endpoints`}`],
     change: 'endpoints',
-    ...(demands.length + lostNames.length === 0 && { hits: isClosed }),
+    // If only sockets close, only their clients are at risk, and `affects` selects these connections. Any other change may
+    // affect every client.
+    ...(restrictions.length + lostNames.length === 0 && { affects: losesSocket }),
   }
 }
 
 /** Setting or changing one of these can exclude a client. Removing it cannot. */
-const demanding = [
+const restrictingSettings = [
   'ETCD_TRUSTED_CA_FILE',
   'ETCD_CA_FILE',
   'ETCD_CLIENT_CERT_AUTH',
@@ -56,27 +62,35 @@ const demanding = [
   'ETCD_HOST_WHITELIST',
 ]
 
-function newDemands({ running, desired }: Restart): string[] {
-  const isNew = (name: string): boolean =>
+/** Returns the variables whose new values can exclude a client. */
+function newRestrictions({ running, desired }: SettingsRestart): string[] {
+  // For a file, only setting it counts: another path does not show that its content differs.
+  const isNewlyRestricted = (name: string): boolean =>
     desired[name] !== undefined &&
     (name.endsWith('_FILE') ? running[name] === undefined : desired[name] !== running[name])
+  // These variables enable an API, and their defaults differ by setting and release. So any change may turn the API
+  // off, unless the new value is `true` or the old one was `false`.
   const turnedOff = ['ETCD_ENABLE_GRPC_GATEWAY', 'ETCD_ENABLE_V2'].filter(
     (name) => desired[name] !== running[name] && desired[name] !== 'true' && running[name] !== 'false',
   )
   const advertised = ({ ETCD_ADVERTISE_CLIENT_URLS: urls = '' }: Environment): string[] => urls.split(',')
   const isWithdrawn = advertised(running).some((url) => !advertised(desired).includes(url))
-  return [...demanding.filter(isNew), ...(isWithdrawn ? ['ETCD_ADVERTISE_CLIENT_URLS'] : []), ...turnedOff]
+  return [
+    ...restrictingSettings.filter(isNewlyRestricted),
+    ...(isWithdrawn ? ['ETCD_ADVERTISE_CLIENT_URLS'] : []),
+    ...turnedOff,
+  ]
 }
 
-function closedSockets(restart: Restart): Socket[] {
-  return socketsOf(restart.running).filter((socket) => !isKept(restart, socket))
+function closedSockets(restart: SettingsRestart): ListenSocket[] {
+  return socketsOf(restart.running).filter((socket) => !staysOpen(restart, socket))
 }
 
-function isKept({ desired }: Restart, socket: Socket): boolean {
+function staysOpen({ desired }: SettingsRestart, socket: ListenSocket): boolean {
   return socketsOf(desired).some((each) => serves(each, socket))
 }
 
-function serves(listener: Socket, { address, port, hasTls }: Socket): boolean {
+function serves(listener: ListenSocket, { address, port, hasTls }: ListenSocket): boolean {
   return (
     listener.port === port &&
     listener.hasTls === hasTls &&
@@ -84,12 +98,12 @@ function serves(listener: Socket, { address, port, hasTls }: Socket): boolean {
   )
 }
 
-function socketsOf(environment: Environment): Socket[] {
-  return socketsIn(environment['ETCD_LISTEN_CLIENT_URLS'] ?? '')
+function socketsOf(environment: Environment): ListenSocket[] {
+  return listenSockets(environment['ETCD_LISTEN_CLIENT_URLS'] ?? '')
 }
 
-function urlOf(socket: Socket): string {
-  return `${socket.hasTls ? 'https' : 'http'}://${placeText(socket)}`
+function urlOf(socket: ListenSocket): string {
+  return `${socket.hasTls ? 'https' : 'http'}://${socketAddressText(socket)}`
 }
 
 function flagOf(variable: string): string {

@@ -7,9 +7,10 @@ import type { WatchedStep } from './before.ts'
 import { clientsText, maxShown, rejectedWarning } from './text.ts'
 import { noteLost } from './write-notes.ts'
 
+/** The state of one member during a rolling restart. */
 export interface RunningMember {
   name: NodeName
-  /** By the controller's clock. */
+  /** When the process started, by the controller's clock. */
   startedMs: number
   isHealthy: boolean
   /** The member has yet to restart. */
@@ -22,55 +23,71 @@ export class PausedForClients extends DeployError {}
 /**
  * Returns a check to call between the changes of a step, or undefined if the step needs none. The check throws if a
  * restarted member rejects a known client while other members have yet to restart.
+ *
+ * `disruption` describes how the step can lock clients out. `before` has the clients' connections, and the TLS
+ * handshakes that the members had rejected, as read before the step.
  */
 export function watchRestarts(
-  { session, cut, reading }: WatchedStep,
-  atFirst: readonly RunningMember[],
-  { isOperation, on }: { isOperation: boolean; on?: ReadonlySet<NodeName> | undefined },
+  { session, disruption, reading: before }: WatchedStep,
+  initialMembers: readonly RunningMember[],
+  { isOperation, on: selectedNodes }: { isOperation: boolean; on?: ReadonlySet<NodeName> | undefined },
 ): ((members: readonly RunningMember[]) => Promise<void>) | undefined {
-  // A cut with `hits` only closes endpoints, where no member logs a rejection.
-  if (cut === undefined || cut.hits !== undefined) return undefined
-  const named = recentlyLost(reading)
-  const isResumed = atFirst.some(({ isOutdated }) => !isOutdated)
-  const isWatched = ({ address }: { address: string }): boolean => !isResumed || !named.has(address)
-  const connections = reading.connections.filter(isWatched)
+  // `affects` selects the affected connections. It is set if the step merely takes away an address at which clients
+  // connect. Such a client reaches no member that could log a rejection, so there is nothing to watch.
+  if (disruption === undefined || disruption.affects !== undefined) return undefined
+  // If some members have restarted already, this run resumes an earlier one. It does not pause again for the clients
+  // that were reported then. A pause notes their addresses on the hosts (`noteLost`), and `recentlyLost` returns those
+  // of the last day.
+  const reportedClients = recentlyLost(before)
+  const isResumed = initialMembers.some(({ isOutdated }) => !isOutdated)
+  const isWatched = ({ address }: { address: string }): boolean => !isResumed || !reportedClients.has(address)
+  const connections = before.connections.filter(isWatched)
   if (connections.length === 0) return undefined
-  // An earlier process may have had the same settings, in an attempt that the user has undone. So it excuses only monitors.
-  const rejections = reading.rejections.filter(
+  // The baseline: callers that were rejected before the step do not pause the run. It has all rejections by a member's
+  // present process. An earlier process may have had the new settings, in an attempt that the user has undone, and
+  // the clients that it rejected must pause the run again. So older rejections count only if they look like a health
+  // check or a port scan (`mayBeProbe`), and their caller was not reported.
+  const ignoredRejections = before.rejections.filter(
     (each) =>
-      (mayBeProbe(each) && !named.has(each.address)) ||
-      atFirst.some(({ name, startedMs }) => name === each.member && each.atMs > startedMs),
+      (mayBeProbe(each) && !reportedClients.has(each.address)) ||
+      initialMembers.some(({ name, startedMs }) => name === each.member && each.atMs > startedMs),
   )
-  const due = new Set(atFirst.filter(({ isOutdated }) => isOutdated).map(({ name }) => name))
+  const toRestart = new Set(initialMembers.filter(({ isOutdated }) => isOutdated).map(({ name }) => name))
   const restarted: NodeName[] = []
-  // The engine asks again after an error, and must get the same one.
-  let verdict = Promise.resolve()
+  // Keep the result: the engine repeats the check after an error, and must get the same error.
+  let lastCheck = Promise.resolve()
   return (members) => {
-    const done = members.filter(({ name, isOutdated }) => due.has(name) && !isOutdated && !restarted.includes(name))
-    const left = members.filter(({ name, isOutdated }) => isOutdated && on?.has(name) !== false)
-    // The restart of an unhealthy member may be its repair.
-    if (done.length > 0 && left.length > 0 && left.every(({ isHealthy }) => isHealthy)) {
+    const done = members.filter(
+      ({ name, isOutdated }) => toRestart.has(name) && !isOutdated && !restarted.includes(name),
+    )
+    const remaining = members.filter(({ name, isOutdated }) => isOutdated && selectedNodes?.has(name) !== false)
+    // Do not pause while an unhealthy member has yet to restart, as the restart may repair it.
+    if (done.length > 0 && remaining.length > 0 && remaining.every(({ isHealthy }) => isHealthy)) {
       restarted.push(...done.map(({ name }) => name))
-      verdict = pauseIfRejected(left.map(({ name }) => name).join(', '))
+      lastCheck = pauseIfRejected(remaining.map(({ name }) => name).join(', '))
     }
-    return verdict
+    return lastCheck
   }
 
-  async function pauseIfRejected(left: string): Promise<void> {
+  async function pauseIfRejected(remaining: string): Promise<void> {
     const { cluster, emit } = session
     const { rejectedAfterRestart } = await import('./after-restart.ts')
-    const after = await rejectedAfterRestart(session, { ...reading, connections, rejections }, restarted)
+    const after = await rejectedAfterRestart(
+      session,
+      { ...before, connections, rejections: ignoredRejections },
+      restarted,
+    )
     const rejected = after.rejected.filter(isWatched)
     if (rejected.length === 0) return
     for (const client of rejected.slice(0, maxShown))
-      emit({ type: 'warning', ...rejectedWarning(cluster, client, reading.connections) })
+      emit({ type: 'warning', ...rejectedWarning(cluster, client, before.connections) })
     const addresses = rejected.map(({ address }) => address)
-    await noteLost(session, after.reading, [...new Set([...addresses, ...(isResumed ? named : [])])])
+    await noteLost(session, after.reading, [...new Set([...addresses, ...(isResumed ? reportedClients : [])])])
     emit({ type: 'pause', stage: `the restart of ${restarted.join(', ')}`, message: 'fix the rejected clients' })
     throw new PausedForClients({
       code: 'client-rejected',
       exitCode: exitCode.differs,
-      message: `paused before the restart of ${left}, because these clients are rejected since the restart of ${restarted.join(', ')}: ${clientsText(cluster, addresses, reading.connections)}`,
+      message: `paused before the restart of ${remaining}, because these clients are rejected since the restart of ${restarted.join(', ')}: ${clientsText(cluster, addresses, before.connections)}`,
       next: [
         'to continue, fix these clients, then run the same command again; it does not pause for them a second time',
         ...(isOperation ? [] : [`to go back, undo the edit of the inventory, then run: ${suggest`up`}`]),

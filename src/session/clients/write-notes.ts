@@ -8,8 +8,9 @@ import type { ClientReading } from '#observe/clients/parse.ts'
 import type { Session } from '../session.ts'
 
 /**
- * Changes the notes of each host that was read. They only improve later warnings, so this needs no lock, and a failure
- * is no error.
+ * Each member's host has a file with notes about etcd's clients: the connections that were open when an operation
+ * paused (`pauses`), and the clients that a command has cut off (`lost`). This edits that file on each host in
+ * `reading`. The notes only improve later warnings, so it takes no lock and ignores failures.
  */
 export async function writeNotes(
   { cluster, connections, signal }: Writing,
@@ -36,9 +37,11 @@ export function noteLost(session: Writing, reading: ClientReading, lost: readonl
     lost: [
       ...lost.map((address) => ({ address, at })),
       ...notes.lost.filter(({ address }) => !lost.includes(address) && !connected.has(address)),
-    ].slice(0, 100),
+    ].slice(0, maxLostClients),
   }))
 }
+
+const maxLostClients = 100
 
 type Writing = Pick<Session, 'cluster' | 'connections' | 'signal'>
 

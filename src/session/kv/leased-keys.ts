@@ -14,39 +14,46 @@ export interface KeyReader {
 }
 
 /** Up to this number of keys or leases, each gets its own request. */
-const few = 200
+const maxSingleRequests = 200
 
-/** Reads single keys. Only many of them share a request, as etcd 3.4 refuses any transaction above its quota. */
-export async function readKeys({ kv, batchSize }: KeyReader, names: Iterable<string>): Promise<Lock[]> {
-  const keys = [...new Set(names)].map(keyBytes)
-  if (keys.length <= few)
+const parallelTransactions = 4
+
+/**
+ * Reads the named keys. A few keys get one request each, because etcd 3.4 refuses every transaction while it is above
+ * its quota. Many keys are read in transactions.
+ */
+export async function readNamedKeys({ kv, batchSize }: KeyReader, names: Iterable<string>): Promise<Lock[]> {
+  const keys = [...new Set(names)].map(latin1KeyBytes)
+  if (keys.length <= maxSingleRequests)
     return (await inParallel(keys, (key) => kv.range({ key }))).flatMap(({ kvs }) => kvs.map(lockOf))
   const batches = Map.groupBy(keys, (_, index) => Math.floor(index / batchSize)).values()
-  return (await inParallel(batches, (batch) => kv.getAll(batch), 4)).flat().map(lockOf)
+  return (await inParallel(batches, (batch) => kv.getAll(batch), parallelTransactions)).flat().map(lockOf)
 }
 
 /**
- * Lists the keys of all short leases, and completes `ttls`. `ofData` has the TTLs of the leases in the restored data.
- * Returns undefined if that takes too long: etcd has no request for the TTLs of several leases.
+ * Lists the keys that may be locks: those of all leases with a short TTL. Adds the TTLs that it reads to `ttls`.
+ * `restoredTtls` has the TTLs of the leases in the restored data. Returns undefined if this takes too long: etcd needs
+ * one request for the TTL of each lease.
  */
 export async function listLockedKeys(
   reader: KeyReader,
   ttls: Map<bigint, number>,
-  ofData: ReadonlyMap<bigint, number> | undefined,
+  restoredTtls: ReadonlyMap<bigint, number> | undefined,
 ): Promise<string[] | undefined> {
   const { kv, onState } = reader
   const endMs = Date.now() + maxListingMs
   const leases = await kv.leases()
-  const areMany = leases.length > few
+  const areMany = leases.length > maxSingleRequests
   const isScanFaster = areMany && reader.sizeBytes < bytesForLease * leases.length
-  // On a slow link, the requests for each lease need the other half of the time.
+  // Give the scan only half of the time. On a slow connection, the requests for each lease need the other half.
   const scanned = isScanFaster ? await scanLeasedKeys(reader, endMs - maxListingMs / 2) : undefined
   let done = 0
   const lists = await inParallel(scanned?.keys() ?? leases, async (id) => {
     if (Date.now() > endMs) return undefined
     if (++done % 1000 === 0) onState(`${done} of ${scanned?.size ?? leases.length} leases`)
-    // Clients that choose their own IDs may have granted the same one again, with another TTL.
-    const ttlS = ttls.get(id) ?? (areMany ? ofData?.get(id) : undefined) ?? (await kv.leaseTtl(id)) ?? 0
+    // Use the restored TTLs only if there are many leases: a client that chooses its own lease IDs may have granted the
+    // same ID again, with another TTL.
+    const ttlS = ttls.get(id) ?? (areMany ? restoredTtls?.get(id) : undefined) ?? (await kv.leaseTtl(id)) ?? 0
     ttls.set(id, ttlS)
     if (ttlS > maxLockTtlS) return []
     return scanned?.get(id) ?? (await kv.leasedKeys(id)).map((key) => key.toString('latin1'))
@@ -56,14 +63,14 @@ export async function listLockedKeys(
 
 const maxListingMs = 30_000
 
-/** A request for a lease takes about as long as reading this much in pages. */
+/** One request for a lease takes about as long as scanning this many bytes of keys. */
 const bytesForLease = 8 * 1024
 
 /** Returns the keys of each lease, or undefined if the time is up. */
 async function scanLeasedKeys({ kv, onState }: KeyReader, endMs: number): Promise<Map<bigint, string[]> | undefined> {
   const byLease = new Map<bigint, string[]>()
   let done = 0
-  // With `keysOnly`, etcd 3.7 leaves out the leases.
+  // Read the values too, because with `keysOnly` etcd 3.7 leaves out the leases.
   for await (const page of kv.pages(allKeys)) {
     if (Date.now() > endMs) return undefined
     onState(`${(done += page.length)} keys`)
@@ -77,6 +84,7 @@ async function scanLeasedKeys({ kv, onState }: KeyReader, endMs: number): Promis
   return byLease
 }
 
-export function keyBytes(key: string): Buffer {
+/** Keys are arbitrary bytes. They are kept in Latin-1 strings, which have one character for each byte. */
+export function latin1KeyBytes(key: string): Buffer {
   return Buffer.from(key, 'latin1')
 }

@@ -11,7 +11,7 @@ import { runScript } from '#engine/run-script.ts'
 import { KvClient } from '#etcd/kv/client.ts'
 import { KvError } from '#etcd/kv/errors.ts'
 import { Grpc } from '#etcd/kv/grpc.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Host } from '#host/host.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -21,45 +21,54 @@ import type { Session } from '../session.ts'
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
 /**
- * Connects to the member of a host through SSH, and logs in as etcdctl does there. The certificate and the password
- * come from the host, and stay in memory. Observe the hosts first: that finds members of other tools, and lends a
- * password that a host lacks. Close the client.
+ * Opens a gRPC client to a host's member, tunnelled through SSH. It logs in with the certificate and password that
+ * etcdctl uses on that host; they stay in memory. The caller must close the client.
+ *
+ * Read the state of the hosts before this call: that detects members that other tools have set up, and sends root's
+ * password to a host that lacks it.
  */
 export async function openKv(context: Context, name: NodeName): Promise<KvClient> {
-  return openKvOn(hostOf(context.connections, name), accessOf(context, name), context.signal)
+  return openKvOn(hostOf(context.connections, name), accessArguments(context, name), context.signal)
 }
 
-/** Works like `openKv`, also without an inventory. `args`: the arguments of use-member.sh. */
+/**
+ * Like `openKv`, but needs no inventory. `args` tell the script on the host how to reach the member (use-member.sh).
+ */
 export async function openKvOn(host: Host, args: readonly string[], signal: AbortSignal): Promise<KvClient> {
-  const line = await lineOn(host, args, signal)
-  return new KvClient(new Grpc(host.name, await line.connect('h2', 30_000), signal), line.passwords)
+  const connector = await connectorOn(host, args, signal)
+  return new KvClient(new Grpc(host.name, await connector.connect('h2', 30_000), signal), connector.passwords)
 }
 
-/** Opens connections to the client port of a member, with the certificate of its host. */
-export interface MemberLine {
+/**
+ * A way to one member's client port, through SSH. `connect` opens a connection with the certificate of its host.
+ * `passwords` are the passwords of etcd's user root that the host has.
+ */
+export interface MemberConnector {
   connect(protocol: 'h2' | 'http/1.1', timeoutMs: number): Promise<Duplex>
   passwords: Secret<Uint8Array>[]
 }
 
-export async function lineToMember(context: Context, name: NodeName): Promise<MemberLine> {
-  return lineOn(hostOf(context.connections, name), accessOf(context, name), context.signal)
+/** Like `openKv`, for a caller that opens its own connections to the member. */
+export async function memberConnector(context: Context, name: NodeName): Promise<MemberConnector> {
+  return connectorOn(hostOf(context.connections, name), accessArguments(context, name), context.signal)
 }
 
-function accessOf({ cluster }: Context, name: NodeName): string[] {
+function accessArguments({ cluster }: Context, name: NodeName): string[] {
   const node = cluster.nodes.find((each) => each.name === name)
   if (node === undefined) throw new TypeError(`${name} is no node`)
   return memberAccess(clusterOn(cluster, node), node)
 }
 
-async function lineOn(host: Host, args: readonly string[], interrupted: AbortSignal): Promise<MemberLine> {
+async function connectorOn(host: Host, args: readonly string[], interrupted: AbortSignal): Promise<MemberConnector> {
   const access = await readAccess(host, args, interrupted)
-  const open: MemberLine['connect'] = async (protocol, timeoutMs) => {
+  const open: MemberConnector['connect'] = async (protocol, timeoutMs) => {
     const signal = AbortSignal.any([interrupted, AbortSignal.timeout(timeoutMs)])
     let socket: Duplex | undefined
     try {
       socket = await dial(host, access.url, signal)
+      // An 'error' event without a listener would end the process.
       socket.on('error', () => {})
-      return access.url.startsWith('https:') ? await secure(socket, protocol, access, signal) : socket
+      return access.url.startsWith('https:') ? await startTls(socket, protocol, access, signal) : socket
     } catch (error) {
       socket?.destroy()
       interrupted.throwIfAborted()
@@ -81,15 +90,19 @@ interface Access {
 async function readAccess(host: Host, args: readonly string[], signal: AbortSignal): Promise<Access> {
   const script = { text: readAccessScript, args }
   const chunks: Buffer[] = []
-  // These secrets bypass the output of sudo, which sudo may record.
+  // sudo may record what a script prints. With `stdoutTo`, the output, which has secrets, bypasses it.
   const stdoutTo = (chunk: Uint8Array): void => void chunks.push(Buffer.from(chunk))
   const what = 'read how to reach the member'
   const { code, stderr } = await runScript(host, script, { what, signal, timeoutMs: 30_000, stdoutTo })
+  // Each line is a word and a value. The values of files are in base64.
   const lines = Buffer.concat(chunks).toString().split('\n')
-  const all = (word: string): string[] =>
+  const valuesOf = (word: string): string[] =>
     lines.flatMap((line) => (line.startsWith(`${word} `) ? [line.slice(word.length + 1)] : []))
-  const files = (word: string): Buffer[] => all(word).map((text) => Buffer.from(text, 'base64'))
-  const [[url], [ca], [cert], [key]] = [all('url'), files('ca'), files('cert'), files('key')]
+  const files = (word: string): Buffer[] => valuesOf(word).map((text) => Buffer.from(text, 'base64'))
+  const [url] = valuesOf('url')
+  const [ca] = files('ca')
+  const [cert] = files('cert')
+  const [key] = files('key')
   if (code !== 0 || url === undefined)
     throw new DeployError({
       host: host.name,
@@ -103,17 +116,18 @@ async function readAccess(host: Host, args: readonly string[], signal: AbortSign
 }
 
 async function dial(host: Host, url: string, signal: AbortSignal): Promise<Duplex> {
-  const place = placeIn(url)
-  if (place === undefined) throw new Error('this is no valid URL')
+  const endpoint = socketAddressIn(url)
+  if (endpoint === undefined) throw new Error('this is no valid URL')
   try {
-    return await host.dial(place.address, place.port, signal)
+    return await host.dial(endpoint.address, endpoint.port, signal)
   } catch (error) {
+    // The SSH server may forbid port forwarding, so try again through a command on the host.
     if (signal.aborted || host.dialByShell === undefined) throw error
-    return host.dialByShell(place.address, place.port, signal)
+    return host.dialByShell(endpoint.address, endpoint.port, signal)
   }
 }
 
-async function secure(
+async function startTls(
   socket: Duplex,
   protocol: string,
   { ca, cert, key }: Access,
@@ -123,10 +137,11 @@ async function secure(
     socket,
     ALPNProtocols: [protocol],
     ca: ca ?? [],
+    // The host names no CA if its etcdctl does not verify the member either.
     rejectUnauthorized: ca !== undefined,
     // As in Go, an intermediate CA is trusted without its root.
     allowPartialTrustChain: true,
-    // SSH has proven the host already.
+    // Skip the check of the host name, as SSH has already authenticated the host.
     checkServerIdentity: () => undefined,
     ...(cert && key && { cert, key: key.reveal() }),
   })
@@ -137,8 +152,8 @@ async function secure(
 
 function reasonIn(error: Error): string {
   // OpenSSL surrounds its reason with addresses and the names of its source files.
-  const ofTls = /:SSL routines:[^:]*:([^:]+)/.exec(error.message)?.[1]
-  if (ofTls !== undefined) return `the TLS handshake failed: ${ofTls}`
+  const tlsReason = /:SSL routines:[^:]*:([^:]+)/.exec(error.message)?.[1]
+  if (tlsReason !== undefined) return `the TLS handshake failed: ${tlsReason}`
   return error instanceof DeployError && error.answered ? `${error.message}: ${error.answered}` : error.message
 }
 

@@ -7,7 +7,10 @@ export function absentIfInvalid<Schema extends z.ZodType>(schema: Schema) {
   return schema.optional().catch(undefined)
 }
 
-/** Returns the function that reads the arguments of one operation. The record of a host has passed `claimRules` before. */
+/**
+ * Returns a function that parses the arguments in the record of one kind of operation. A record from a host has already
+ * been validated by `hostRecordRules`.
+ */
 export function argumentsReader<Shape extends Record<string, z.ZodType>>(shape: Shape) {
   return (record: Pick<OperationRecord, 'args'> | undefined) => {
     const entries = Object.entries(shape).map(([name, schema]) => [
@@ -18,7 +21,7 @@ export function argumentsReader<Shape extends Record<string, z.ZodType>>(shape: 
   }
 }
 
-/** An object that the controller has written or validated itself. */
-export function ownObject<T extends object>(): z.ZodType<T> {
+/** A schema that accepts any object. Only for values that the controller has written or validated itself. */
+export function trustedObject<T extends object>(): z.ZodType<T> {
   return z.custom<T>((value) => typeof value === 'object' && value !== null)
 }

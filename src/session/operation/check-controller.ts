@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 
 import { ClusterPki } from '#desired/cluster-pki.ts'
-import { bringBinaries } from '#desired/fetch-binaries.ts'
+import { fetchBinaries } from '#desired/fetch-binaries.ts'
 import { usableClients } from '#desired/revoked-clients.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -9,13 +9,16 @@ import { areAllHealthy } from '#observe/all-healthy.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
 import type { Session } from '../session.ts'
 import { confirmOlderFiles } from '../stages/ask-before-older-files.ts'
 import { inputsOf, readSecrets } from '../stages/step-inputs.ts'
 import { knownOperation } from './registry.ts'
 
-/** The parts of the controller that an operation needs in any of its stages, or after them. */
+/**
+ * What an operation, a command with several stages, needs from the controller (the machine that runs etcd-deploy), in
+ * any of its stages or after them.
+ */
 export interface Needs {
   /**
    * The cluster after the last stage. The controller must be able to issue the certificates of its members, and must
@@ -30,7 +33,10 @@ export interface Needs {
   secrets?: boolean
 }
 
-/** Refuses an operation, before its snapshot, record and edit, if a later part of it would fail on the controller. */
+/**
+ * Refuses an operation if a later part of it would fail on the controller, for example on a read-only `pki/`. Runs
+ * before the snapshot, the record and the edit of the inventory.
+ */
 export async function checkController(
   session: Session,
   record: OperationRecord,
@@ -42,38 +48,43 @@ export async function checkController(
   if (secrets) await readSecrets(session)
   if (leadsTo === undefined && !pki && !clientFiles) return
   const store = await session.state.openPkiToSign()
-  // The run refuses a missing pki/, or creates it before its first change.
+  // Without pki/, there is nothing to check: the run either refuses that, or creates pki/ before its first change.
   if (store !== undefined) {
-    const issues = leadsTo !== undefined && (await prepareDue(session, store, leadsTo, observed))
-    if (issues || pki || clientFiles) refuseUnwritable(store.folder, 'certificates or facts about the cluster')
-    if (issues || (clientFiles && lacksClientLeaf(store))) await store.proveKey()
+    const willIssue = leadsTo !== undefined && (await prepareDueCertificates(session, store, leadsTo, observed))
+    if (willIssue || pki || clientFiles) refuseUnwritablePki(store.folder, 'certificates or facts about the cluster')
+    // Check now that the CA's key can be used.
+    if (willIssue || (clientFiles && lacksClientLeaf(store))) await store.proveKey()
     if (clientFiles)
+      // The empty name stands for the directory `clients` itself.
       for (const name of ['', ...usableClients(store), ...Object.keys(cluster.tls.clients)])
-        refuseUnwritable(join(store.folder, 'clients', name), 'the files for clients')
+        refuseUnwritablePki(join(store.folder, 'clients', name), 'the files for clients')
   }
   if (leadsTo === undefined) return
   const stages = (await knownOperation(record))?.stages ?? []
   const members = hostsOf(leadsTo, observed)
   if (inputsOf(stages).binaries) {
-    const architectures = new Set(reachedHosts(members).flatMap(([, on]) => on.architecture ?? []))
-    await bringBinaries({ ...session, cluster: leadsTo, architectures, download: true })
+    const architectures = new Set(reachedHosts(members).flatMap(([, hostState]) => hostState.architecture ?? []))
+    await fetchBinaries({ ...session, cluster: leadsTo, architectures, download: true })
   }
+  // If a newer etcd-deploy has written files on the hosts, ask now whether they may be replaced.
   await confirmOlderFiles(stages, session, members)
 }
 
 /**
- * Returns true if certificates are due, and gets those of a signer. Throws if the CA or the clocks allow no valid
- * certificate. A repair does not wait for those of clients.
+ * Returns true if certificates or the revocation list are due, and then requests the certificates of an external signer
+ * in advance. Throws if the CA or the clocks allow no valid certificate. If a member is unhealthy, client certificates
+ * are left out, so that they cannot delay a repair.
  */
-async function prepareDue(
+async function prepareDueCertificates(
   { state, emit }: Session,
   store: PkiStore,
   all: Cluster,
   observed: ObservedState,
 ): Promise<boolean> {
   const cluster = areAllHealthy(all, observed) ? all : { ...all, tls: { ...all.tls, clients: {} } }
-  const [pki, hosts] = [new ClusterPki({ cluster, state, emit }), hostsOf(cluster, observed)]
-  const isDue = (await pki.toBeMade(store, hosts)).length > 0
+  const pki = new ClusterPki({ cluster, state, emit })
+  const hosts = hostsOf(cluster, observed)
+  const isDue = pki.issuable(store, hosts).length > 0 || pki.listIsDue(store)
   if (isDue) await pki.signAhead(store, hosts)
   return isDue
 }

@@ -1,14 +1,14 @@
 import { administratorAtHost } from '#base/own-user.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
-import type { Intent } from '#engine/intent.ts'
+import type { LocatedRecord } from '#engine/located-record.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
 import { notesPath } from '#observe/clients/notes.ts'
 import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '../load-cluster.ts'
 import type { Session } from '../session.ts'
-import { movesRecorded, reachedAt } from './recorded-places.ts'
+import { movesRecorded, sshTargetsOfMoves } from './recorded-places.ts'
 
 export interface PauseOptions {
   continue?: true
@@ -16,7 +16,10 @@ export interface PauseOptions {
   pause?: boolean
 }
 
-/** Creates the record of a new operation. The unfinished operation `suspended` is paused until the new one ends. */
+/**
+ * Creates the record of a new operation, a command with several stages that can be resumed from this record. The
+ * unfinished operation `suspended` is paused until the new one ends.
+ */
 export function beginOperation(
   operation: Pick<OperationRecord, 'name' | 'args' | 'finish'>,
   suspended?: OperationRecord,
@@ -25,6 +28,7 @@ export function beginOperation(
   return { ...operation, since: new Date().toISOString(), controller, told: [], ...(suspended && { suspended }) }
 }
 
+/** Like `movingHosts`, for the record that the controller has stored. */
 export async function recordedMovingHosts({
   cluster,
   state,
@@ -37,20 +41,26 @@ export function movingHosts(
   cluster: Cluster,
   record: OperationRecord | undefined,
 ): Map<NodeName, readonly SshTarget[]> {
-  const known = withSuspended(record).filter(({ claimed }) => claimed !== true)
-  return reachedAt(cluster, known.filter(({ name }) => name === 'change-ip').flatMap(movesRecorded))
+  // Never connect to addresses from a record that only hosts have (`claimed`), as it may be forged.
+  const trusted = withSuspended(record).filter(({ claimed }) => claimed !== true)
+  return sshTargetsOfMoves(cluster, trusted.filter(({ name }) => name === 'change-ip').flatMap(movesRecorded))
 }
 
+/** After an operation has ended, reminds the user of the one that it had suspended. */
 export function noteSuspended({ emit }: Pick<Session, 'emit'>, { suspended }: OperationRecord): void {
   if (suspended === undefined) return
-  const claim = suspended.claimed === true ? ', as hosts claim' : ''
+  const unverifiedNote = suspended.claimed === true ? ', as hosts claim' : ''
   emit({
     type: 'note',
-    message: `${suspended.name} is still unfinished${claim}; resume it with: ${finishCommand(suspended)}`,
+    message: `${suspended.name} is still unfinished${unverifiedNote}; resume it with: ${finishCommand(suspended)}`,
   })
 }
 
-export function intentOf({ cluster, state }: Session, operation: OperationRecord): Intent {
+/**
+ * Adds to a record where its copies are on the controller and on the hosts, and the script that removes a host's copy.
+ * That script also removes the operation's pauses from the host's notes about clients.
+ */
+export function locatedRecordOf({ cluster, state }: Session, operation: OperationRecord): LocatedRecord {
   const hostPath = layoutOf(cluster).operation
   const removal = { text: removeRecord, args: [hostPath, notesPath(cluster)] }
   return { operation, local: state.record, hostPath, removal }

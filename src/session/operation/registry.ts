@@ -4,34 +4,49 @@ import type { ObservedState } from '#observe/state.ts'
 import { abortsAfterChanges } from '#preflight/unfinished.ts'
 import { operationKinds } from '../feature.ts'
 import type { Session } from '../session.ts'
-import { finishLine, type JoinRules, type KnownOperation, type Progress, type RecordedOperation } from './recorded.ts'
+import {
+  finishLine,
+  type JoinRules,
+  type KnownOperation,
+  type ChangesSoFar,
+  type RecordedOperation,
+} from './recorded.ts'
 
-/** Returns the stages of a recorded operation, or undefined if this version does not know the operation. */
+/**
+ * An operation is a command with several stages that can be resumed from its record. The functions of this file ask the
+ * feature that has declared it. This one returns the stages, or undefined if this version does not know the operation.
+ */
 export async function knownOperation(record: OperationRecord): Promise<KnownOperation | undefined> {
   return (await load(record))?.stages(record)
 }
 
-export async function progressOf(
+/** Returns what the operation has changed so far. One that cannot tell counts as having changed something. */
+export async function readOperationProgress(
   cluster: Cluster,
   record: OperationRecord,
   observed: ObservedState,
-): Promise<Progress> {
+): Promise<ChangesSoFar> {
   const operation = await load(record)
   if (operation?.progress !== undefined) return operation.progress(cluster, record, observed)
   return { kind: 'changed', why: `${record.name} cannot be cancelled`, next: [finishLine(record)] }
 }
 
-/** Most operations cannot be cancelled once they have changed a member. Without `observed`, that is unknown. */
+/**
+ * Whether `--abort` can no longer work. A few operations can roll their changes back, and decide that themselves. The
+ * others cannot be cancelled once they have changed a member. Without `observed` that is unknown, and this returns
+ * false.
+ */
 export async function isTooLateToAbort(
   { cluster, state }: Pick<Session, 'cluster' | 'state'>,
   record: OperationRecord,
   observed: ObservedState | undefined,
 ): Promise<boolean> {
   if (abortsAfterChanges(record)) return (await (await load(record))?.isPastReturn?.(state, record)) ?? false
-  return observed !== undefined && (await progressOf(cluster, record, observed)).kind === 'changed'
+  return observed !== undefined && (await readOperationProgress(cluster, record, observed)).kind === 'changed'
 }
 
-export async function differencesOf(
+/** Describes the members that differ between the record and the inventory. */
+export async function inventoryDifferences(
   cluster: Cluster,
   record: OperationRecord,
   observed: ObservedState,
@@ -39,7 +54,10 @@ export async function differencesOf(
   return (await load(record))?.differences?.(cluster, record, observed) ?? []
 }
 
-/** Returns undefined if neither this operation nor one that it has suspended limits a new member. */
+/**
+ * Returns how a new member must be set up while this operation is unfinished, so that it matches the `others`. Returns
+ * undefined if neither this operation nor one that it has suspended has such rules.
+ */
 export async function joiningDuring(
   session: Session,
   record: OperationRecord | undefined,

@@ -8,17 +8,18 @@ import { observeHosts } from '#observe/hosts.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { takeSnapshot } from '#snapshots/take.ts'
-import { msLeft, sinceOf, type Since } from '#ui/time-left.ts'
+import { estimatedMsLeft, sinceOf, type Since } from '#ui/time-left.ts'
 import { secondsText } from '#ui/units.ts'
 import { features } from '../feature.ts'
 import type { Session } from '../session.ts'
 
+/** What an operation, such as an upgrade, requires of the snapshot that is saved before its first change. */
 export interface BeforeChange {
-  /** The members of which the snapshot is saved. */
+  /** The session whose members are to provide the snapshot. */
   of: Session
-  /** By default, the operation needs every host. */
+  /** Set if the operation needs only a quorum. By default, it needs every host. */
   needs?: 'quorum'
-  /** A member whose data may be damaged. */
+  /** A member that must not provide the snapshot, as its data may be damaged. */
   without?: string | undefined
   /** A node that the operation removes. */
   leaving?: string | undefined
@@ -29,6 +30,7 @@ export interface BeforeChange {
 export interface SnapshotFlags {
   /** `--no-snapshot` sets this to false. */
   snapshot?: boolean
+  /** `--use-backup` keeps the data on the hosts, instead of downloading a snapshot. */
   useBackup?: true
 }
 
@@ -42,23 +44,27 @@ export async function snapshotBeforeChange(before: BeforeChange, { useBackup }: 
   const { of: session, needs, without } = before
   const { cluster, emit } = session
   const observed = await observeHosts(session)
-  // The run will be refused, and each attempt would leave another file.
+  // With a host unreachable, the run will be refused. Save no snapshot, as each attempt would leave another file.
   if (needs !== 'quorum' && reachedHosts(observed).length < cluster.nodes.length) return
   if (!hasQuorum(cluster, observed)) {
     emit({ type: 'warning', message: 'no snapshot was taken, as the cluster has no quorum' })
     return
   }
   if (useBackup === true) return void (await backUpOnHosts(before, observed))
-  const path = join(session.state.snapshotFolder(), snapshotName(cluster))
-  const { file } = await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, path, {
-    without,
-    resumes: true,
-    observed,
-  })
-  emit({ type: 'note', message: `snapshot saved: ${file}` })
+  await saveOnController({ ...session, emit: namingUseBackup(emit) }, observed, without)
 }
 
-/** Backs up the data without a download. Returns the backup's name, or undefined if a host keeps a plain snapshot. */
+/** Downloads a snapshot to the inventory's directory of snapshots, from any member except `without`. */
+export async function saveOnController(session: Session, observed: ObservedState, without?: string): Promise<void> {
+  const path = join(session.state.snapshotFolder(), snapshotName(session.cluster))
+  const { file } = await takeSnapshot(session, path, { without, resumes: true, observed })
+  session.emit({ type: 'note', message: `snapshot saved: ${file}` })
+}
+
+/**
+ * Saves the data without a download. If the cluster has a backup job, runs it and returns the backup's name. Otherwise,
+ * or if no host can run it, a host keeps a plain snapshot, and this returns undefined.
+ */
 export async function backUpOnHosts(before: BeforeChange, observed: ObservedState): Promise<string | undefined> {
   const { cluster } = before.of
   const { insteadOfSnapshot } = features().find((feature) => feature.insteadOfSnapshot !== undefined) ?? {}
@@ -75,9 +81,9 @@ export function snapshotName({ name }: Cluster): string {
 
 /** The reverse of `snapshotName`. Returns undefined for any other name. */
 export function timeOfSnapshot(cluster: Pick<Cluster, 'name'>, name: string): number | undefined {
-  const [, owner, hour, minute, second, ms] =
+  const [, clusterName, dateAndHour, minute, second, ms] =
     /^(.+)-(\d{4}-\d\d-\d\dT\d\d)-(\d\d)-(\d\d)-(\d{3})Z\.db$/.exec(name) ?? []
-  return (owner === cluster.name && Date.parse(`${hour}:${minute}:${second}.${ms}Z`)) || undefined
+  return (clusterName === cluster.name && Date.parse(`${dateAndHour}:${minute}:${second}.${ms}Z`)) || undefined
 }
 
 /**
@@ -86,17 +92,19 @@ export function timeOfSnapshot(cluster: Pick<Cluster, 'name'>, name: string): nu
  */
 const measuredMs = 10_000
 
+const longDownloadMs = 60_000
+
 /** Suggests `--use-backup` once, if the download of the snapshot will take more than a minute. */
 export function namingUseBackup(emit: Emit, now: () => number = Date.now): Emit {
   let since: Since | undefined
-  let isNamed = false
+  let hasSuggested = false
   return (event) => {
     emit(event)
-    if (event.type !== 'progress' || isNamed) return
+    if (event.type !== 'progress' || hasSuggested) return
     since ??= sinceOf(undefined, event, now())
-    const [spentMs, leftMs = 0] = [now() - since.sinceMs, msLeft({ ...event, ...since }, now())]
-    if (spentMs < measuredMs || spentMs + leftMs <= 60_000) return
-    isNamed = true
+    const [spentMs, leftMs = 0] = [now() - since.sinceMs, estimatedMsLeft({ ...event, ...since }, now())]
+    if (spentMs < measuredMs || spentMs + leftMs <= longDownloadMs) return
+    hasSuggested = true
     const advice = 'to use a fresh backup on the hosts instead, press Ctrl-C and add --use-backup'
     emit({ type: 'note', message: `the snapshot needs about ${secondsText(leftMs)} more; ${advice}` })
   }

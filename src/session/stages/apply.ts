@@ -2,14 +2,18 @@ import type { DeployError } from '#base/errors.ts'
 import { apply, type Applied } from '#engine/apply.ts'
 import type { Wave } from '#engine/plan.ts'
 import type { Provider, Stage } from '#engine/playbook.ts'
-import type { Observer, Outcome, RunContext } from '#engine/run-context.ts'
+import type { Observer, RunOutcome, RunContext } from '#engine/run-context.ts'
 import { converge } from '#engine/run.ts'
-import { ownProbes } from '#observe/probe/answers.ts'
+import { playbookProbes } from '#observe/probe/answers.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '../options.ts'
 import { contextOf, type Session } from '../session.ts'
 
-/** `check` and `guard` are further reasons to refuse. The quorum check runs if `guard` has no objection. */
+/**
+ * Stages to run, and the provider that reads the hosts for them. `W` is the type of the desired state, and `T` that of
+ * a stage's target. `check` and `guard` are further reasons to refuse. The quorum check runs if `guard` has no
+ * objection.
+ */
 interface Work<W, T> extends Partial<Pick<Provider<W, ObservedState, T>, 'check' | 'guard'>> {
   stages: readonly Stage<W, ObservedState, T>[]
   provider: Provider<W, ObservedState, T>
@@ -18,16 +22,16 @@ interface Work<W, T> extends Partial<Pick<Provider<W, ObservedState, T>, 'check'
 /** Takes the locks and changes the hosts until all stages are reached. Every playbook runs through this function. */
 export function applyStages<W, T>(
   session: Session,
-  work: Work<W, T> & Pick<RunContext, 'intent' | 'pauses' | 'atPause'>,
+  work: Work<W, T> & Pick<RunContext, 'locatedRecord' | 'pauses' | 'atPause'>,
   options: ChangeOptions = {},
-): Promise<Outcome<ObservedState>> {
-  const { stages, intent, pauses, atPause } = work
-  return converge(stages, providerFor(work), { ...contextOf(session, options), intent, pauses, atPause })
+): Promise<RunOutcome<ObservedState>> {
+  const { stages, locatedRecord, pauses, atPause } = work
+  return converge(stages, providerFor(work), { ...contextOf(session, options), locatedRecord, pauses, atPause })
 }
 
 /** Returns a provider that also has the probes of the steps, and the further reasons to refuse. */
 export function providerFor<W, T>({ provider, stages, check, guard }: Work<W, T>): Provider<W, ObservedState, T> {
-  const probes = ownProbes(stages)
+  const probes = playbookProbes(stages)
   return {
     ...provider,
     probes: (host, when) => [...provider.probes(host, when), ...probes],
@@ -37,8 +41,9 @@ export function providerFor<W, T>({ provider, stages, check, guard }: Work<W, T>
 }
 
 /**
- * Applies changes that the caller has planned itself, and returns their failures. The caller holds the locks and
- * checks the quorum. `fence` is undefined only for scripts that take a lock of their own.
+ * Applies a wave, a batch of changes that the caller has planned itself, and returns their failures. `number` is the
+ * number of the wave in the output. The caller holds the locks and checks the quorum. `fence` proves to the hosts that
+ * it holds the locks, and is undefined only for scripts that take a lock of their own.
  */
 export async function applyWave<S>(
   session: Session,

@@ -2,50 +2,55 @@ import type { DesiredState, EtcdStage } from '#desired/state.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { appliedCluster } from '../applied.ts'
-import { confirmCut } from '../clients/before.ts'
-import { cutBySettings } from '../clients/cut-by-settings.ts'
-import type { Cut } from '../clients/cut.ts'
+import { confirmDisruption } from '../clients/before.ts'
+import { disruptionBySettings } from '../clients/cut-by-settings.ts'
+import type { Disruption } from '../clients/disruption.ts'
 import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
 
-/** Before the first change, names the clients that new settings can cut off. Reads them only if there are such settings. */
-export function askingBeforeCuttingClients(
+/**
+ * Wraps the provider, which computes the desired state for the engine. Before the first change, it lists the etcd
+ * clients that new settings can lock out, and asks the user. The clients are read only if there are such settings.
+ */
+export function askingBeforeDisruption(
   provider: ClusterProvider,
   stages: readonly EtcdStage[],
   session: Session,
 ): ClusterProvider {
-  let isDue = stages.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings !== undefined))
+  // Only a step that writes settings of etcd can lock clients out.
+  let mustStillAsk = stages.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings !== undefined))
   const prepare: ClusterProvider['prepare'] = async (observed, preparation) => {
     const desired = await provider.prepare(observed, preparation)
-    if (desired === undefined || preparation.purpose !== 'apply' || !isDue) return desired
-    isDue = false
-    const cut = await cutOf(desired, observed, session)
-    if (cut !== undefined) await confirmCut(session, cut)
+    if (desired === undefined || preparation.purpose !== 'apply' || !mustStillAsk) return desired
+    mustStillAsk = false
+    const disruption = await findDisruption(desired, observed, session)
+    if (disruption !== undefined) await confirmDisruption(session, disruption)
     return desired
   }
   return { ...provider, prepare }
 }
 
-async function cutOf(
+async function findDisruption(
   { cluster, members }: DesiredState,
   observed: ObservedState,
-  { on, state }: Session,
-): Promise<Cut | undefined> {
+  { on: selectedNodes, state }: Session,
+): Promise<Disruption | undefined> {
   const restarts = reachedHosts(observed).flatMap(([member, { process }]) => {
     const desired = members.get(member)?.environment
-    if (process === undefined || desired === undefined || on?.has(member) === false) return []
+    if (process === undefined || desired === undefined || selectedNodes?.has(member) === false) return []
     return { member, running: process.environment, desired }
   })
   if (restarts.length === 0) return undefined
+  // Compare with the inventory that was applied last, to find the names that the certificates will lose.
   const applied = await appliedCluster(cluster, await state.openPki()).catch(() => ({ cluster }))
-  const kept = namesOf(cluster)
-  return cutBySettings(
+  const currentSans = extraSans(cluster)
+  return disruptionBySettings(
     restarts,
-    [...namesOf(applied.cluster)].filter((name) => !kept.has(name)),
+    [...extraSans(applied.cluster)].filter((name) => !currentSans.has(name)),
   )
 }
 
-/** The further names of the members' certificates. */
-function namesOf({ tls, nodes }: Cluster): Set<string> {
+/** The additional names in the members' certificates. */
+function extraSans({ tls, nodes }: Cluster): Set<string> {
   return new Set(tls.mode === 'off' ? [] : [...tls.sans, ...nodes.flatMap(({ sans }) => sans)])
 }

@@ -12,35 +12,40 @@ import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
 
 /**
- * Makes the quorum check of later restarts before the first change, if the cluster can spare no member, or if a link is
- * down. If a member is not healthy, the changes before a restart may repair it, so only the links are checked now,
- * and the rest right before the restart.
+ * The quorum check (`guard`) normally runs right before each restart, when files have been changed already. This wraps
+ * the provider, which gives the engine its desired state and checks, so that a foreseeable refusal comes before the
+ * first change, and the user can allow the downtime then.
+ *
+ * It predicts the restarts and checks them if stopping one member would lose the quorum, or if a link (the connection
+ * between two members) is down. If a member is unhealthy, the run may repair it first, so only the links are checked.
  */
 export function askingBeforeDowntime(
   provider: ClusterProvider,
   stages: readonly EtcdStage[],
-  { ask, on }: Pick<Session, 'ask' | 'on'>,
+  { ask, on: selectedNodes }: Pick<Session, 'ask' | 'on'>,
   options: Pick<ChangeOptions, 'allowDowntime'>,
 ): ClusterProvider {
-  // The user may agree after the run has begun, here or at a pause.
+  // Read `allowDowntime` at each check: the user may allow downtime after the run has begun, here or at a pause.
   const guard: ClusterProvider['guard'] = (...about) => {
     const refusal = provider.guard(...about)
     return options.allowDowntime === true && refusal?.allowedBy !== undefined ? undefined : refusal
   }
-  let isFirst = true
+  let needsCheck = true
   const prepare: ClusterProvider['prepare'] = async (observed, preparation) => {
     const desired = await provider.prepare(observed, preparation)
-    if (desired === undefined || preparation.purpose !== 'apply' || !isFirst) return desired
-    isFirst = false
+    if (desired === undefined || preparation.purpose !== 'apply' || !needsCheck) return desired
+    needsCheck = false
     const stopsIn = (state: ObservedState): EtcdChange[] =>
-      stopsOf(stages, on, { desired, observed: state }).map(({ stop }) => stop)
-    const [ahead] = checkLinksAhead(desired.cluster, observed, stopsIn)
-    if (ahead !== undefined) throw ahead.error
-    if (!mayBeRefused(desired.cluster, on, observed)) return desired
-    // A prediction knows the members, but not the links of those that it has restarted.
-    const refusals = stopsOf(stages, on, { desired, observed }).flatMap(
+      predictStops(stages, selectedNodes, { desired, observed: state }).map(({ stop }) => stop)
+    const [linkProblem] = checkLinksAhead(desired.cluster, observed, stopsIn)
+    if (linkProblem !== undefined) throw linkProblem.error
+    if (!mayBeRefused(desired.cluster, selectedNodes, observed)) return desired
+    // A prediction does not know the links of the members that it has restarted, so check the observed state too.
+    const refusals = predictStops(stages, selectedNodes, { desired, observed }).flatMap(
       ({ stop, predicted }) => guard(stop, desired, predicted) ?? guard(stop, desired, observed) ?? [],
     )
+    // `allowedBy` is the flag that overrides a refusal. Report one without such a flag first, as consent would not
+    // help.
     const refusal = refusals.find(({ allowedBy }) => allowedBy === undefined) ?? refusals[0]
     if (refusal === undefined) return desired
     await refuseUnlessAllowed(ask, refusal)
@@ -50,28 +55,34 @@ export function askingBeforeDowntime(
   return { ...provider, guard, prepare }
 }
 
-function mayBeRefused(cluster: Cluster, on: Session['on'], observed: ObservedState): boolean {
+/**
+ * Whether a refusal can be foreseen now: the members are healthy, but quorum needs all of them, or a link is broken.
+ */
+function mayBeRefused(cluster: Cluster, selectedNodes: Session['on'], observed: ObservedState): boolean {
   const { nodes } = cluster
   if (nodes.length <= quorumOf(nodes.length)) return areAllHealthy(cluster, observed)
-  const targets = nodes.filter(({ name }) => on?.has(name) !== false && reached(observed, name) !== undefined)
-  // The first restart may give a member the connections that it lacks.
-  const isCut = failedLinks(cluster, observed).some(({ cause }) => cause !== 'no connection')
-  return isCut && areAllHealthy({ nodes: targets }, observed)
+  const targets = nodes.filter(
+    ({ name }) => selectedNodes?.has(name) !== false && reached(observed, name) !== undefined,
+  )
+  // A missing connection does not count as a broken link, as the first restart may establish it.
+  const hasBrokenLink = failedLinks(cluster, observed).some(({ cause }) => cause !== 'no connection')
+  return hasBrokenLink && areAllHealthy({ nodes: targets }, observed)
 }
 
 interface PredictedStop {
   stop: EtcdChange
-  /** The state right before it. */
+  /** The predicted state right before the stop. */
   predicted: ObservedState
 }
 
 /**
- * Predicts the changes that stop a member. The prediction ends at a stage with a target, because the desired state of
- * that stage is not known yet: such commands call `confirmQuorumImpact`.
+ * Predicts the changes that stop a member, by simulating the run one batch of changes (wave) after the other. The
+ * prediction ends at a pause, and at a stage with a `target`, such as a stage of a CA rotation, because its desired
+ * state is not known yet. Commands with such stages call `confirmQuorumImpact` instead.
  */
-function stopsOf(
+function predictStops(
   stages: readonly EtcdStage[],
-  on: Session['on'],
+  selectedNodes: Session['on'],
   { desired, observed }: { desired: DesiredState; observed: ObservedState },
 ): PredictedStop[] {
   const stops: PredictedStop[] = []
@@ -79,7 +90,11 @@ function stopsOf(
   for (const stage of stages.slice(stageAt(stages, desired, observed))) {
     if (stage.target !== undefined) break
     for (let waves = 0; waves < maxWaves; waves++) {
-      const wave = nextWave(narrow(stage.steps, on), stage.desired?.(desired, predicted) ?? desired, predicted)
+      const wave = nextWave(
+        narrow(stage.steps, selectedNodes),
+        stage.desired?.(desired, predicted) ?? desired,
+        predicted,
+      )
       if (wave.length === 0) break
       for (const stop of wave) if (stop.takesDown !== undefined) stops.push({ stop, predicted })
       predicted = wave.reduce((state, change) => change.predict(state), predicted)
@@ -89,5 +104,5 @@ function stopsOf(
   return stops
 }
 
-/** The predictions of a user's playbook may never end. */
+/** Limits the prediction, as the steps of a user's playbook may never converge. */
 const maxWaves = 20

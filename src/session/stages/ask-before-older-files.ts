@@ -22,7 +22,7 @@ export function askingBeforeOlderFiles(provider: ClusterProvider, stages: Stages
 /** Asks at most once in a session, and only about units and settings: certificates are the same for all versions. */
 export async function confirmOlderFiles(
   stages: Stages,
-  { cluster, ask, answered, emit, on }: Asking,
+  { cluster, ask, answered, emit, on: selectedNodes }: Asking,
   observed: ObservedState,
 ): Promise<void> {
   if (
@@ -30,7 +30,7 @@ export async function confirmOlderFiles(
     !stages.some(({ steps }) => steps.some(({ inputs }) => inputs?.settings !== undefined))
   )
     return
-  const newer = newerFiles(cluster, observed).filter(({ host }) => on?.has(host) ?? true)
+  const newer = newerFiles(cluster, observed).filter(({ host }) => selectedNodes?.has(host) ?? true)
   if (newer.length === 0) return
   const hosts = newer.map(({ host }) => host).join(', ')
   const message = newerText(newer.map(({ writer }) => writer))

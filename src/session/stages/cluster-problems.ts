@@ -3,13 +3,13 @@ import { concerns, noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
 import { reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
-import type { Left } from '#pki/state.ts'
+import type { RemovedHost } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkCopiedData } from '#preflight/data/copied.ts'
 import { preflight } from '#preflight/hosts.ts'
-import { endedProblems, returnedNodes } from '#preflight/members/ended.ts'
+import { formerMemberWarnings, returnedNodes } from '#preflight/members/former-members.ts'
 import { leftOutMembers } from '#preflight/members/left-out.ts'
-import { leftProblems } from '#preflight/members/pending-cleanup.ts'
+import { pendingCleanupProblems } from '#preflight/members/pending-cleanup.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
 import { quotaProblems } from '#preflight/quota.ts'
@@ -24,31 +24,36 @@ interface PkiFacts {
   /** The cluster exists already, according to `pki/` or its hosts. */
   isFormed: boolean
   /** Removed members whose hosts are not cleaned up yet. */
-  left: readonly Left[]
+  left: readonly RemovedHost[]
 }
 
-/** All reasons against a change that do not depend on the files that it would write. */
+/**
+ * Returns the reasons to refuse a run, and its warnings, as far as they depend only on the hosts and on `pki/`, not on
+ * the desired files. `change` describes the run: which member `joins` or `leaves`, which snapshot it `restores`.
+ * `scope.checks` selects optional checks: `new files` if the run writes the members' files, `present files` if it
+ * starts them with those that they have, and `whole cluster` for leftovers of earlier members and clusters.
+ */
 export function clusterProblems(
   change: ProviderOptions,
-  { cluster, store, isFormed, left }: PkiFacts & { cluster: Cluster },
-  all: ObservedState,
+  { cluster, store, isFormed, left: pendingCleanups }: PkiFacts & { cluster: Cluster },
+  observedWithLeaver: ObservedState,
 ): Problem[] {
-  const { recorded, operation, joins, on } = change
+  const { recorded, operation, joins, on: selectedNodes } = change
   const checks = new Set(change.scope.checks)
-  const observed = withoutRemoved(cluster, change, all)
-  // `recover` has ended the operation that a returned host may still have recorded.
+  const observed = withoutRemoved(cluster, change, observedWithLeaver)
+  // Ignore the operation record of a host that was declared dead and is back: `recover` has ended that operation.
   const returned = returnedNodes(cluster, observed, store)
-  const hosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
-  const unfinished = unfinishedOperation({ hosts }, recorded)
+  const currentHosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
+  const unfinished = unfinishedOperation({ hosts: currentHosts }, recorded)
   return [
     ...checkUnfinished(unfinished, operation, observed),
-    ...unreachableMayWait(
+    ...unreachableAsWarnings(
       change,
       observed,
       preflight(cluster, change.restores === undefined ? observed : withEnoughSpace(cluster, observed), {
         isFormed,
-        on,
-        command: on === undefined ? change.narrowable : undefined,
+        on: selectedNodes,
+        command: selectedNodes === undefined ? change.commandWithOn : undefined,
         keepsFiles: !checks.has('new files'),
         ownsData: isPartOfRestore(change),
         isRestore: change.restores !== undefined,
@@ -56,25 +61,29 @@ export function clusterProblems(
         leaves: change.leaves?.name,
       }),
     ),
-    ...(change.check?.(change, all) ?? []),
-    ...(checks.has('whole cluster') ? leftProblems(cluster, left, observed) : []),
-    ...(checks.has('whole cluster') ? endedProblems(cluster, store, observed) : []),
+    ...(change.check?.(change, observedWithLeaver) ?? []),
+    ...(checks.has('whole cluster')
+      ? pendingCleanupProblems(cluster, { left: pendingCleanups, formed: store?.records.formed }, observed)
+      : []),
+    ...(checks.has('whole cluster') ? formerMemberWarnings(cluster, store, observed) : []),
     ...(checks.has('whole cluster') ? leftOutMembers(cluster, store, observed, unfinished) : []),
-    ...(checks.has('present files') && isFormed ? missingUnits(cluster, observed, on) : []),
+    ...(checks.has('present files') && isFormed ? missingUnits(cluster, observed, selectedNodes) : []),
     ...[
       ...(checks.has('present files') ? writtenProblems(cluster, observed) : []),
       ...(checks.has('new files') ? quotaProblems(cluster, observed) : []),
       ...missingRequirements(cluster, change, observed),
-    ].filter((problem) => concerns(problem, on)),
+    ].filter((problem) => concerns(problem, selectedNodes)),
     // The old data of a joining member is no problem, as it gets new data from the leader.
-    ...checkCopiedData(cluster, observed).filter((problem) => problem.error.host !== joins && concerns(problem, on)),
+    ...checkCopiedData(cluster, observed).filter(
+      (problem) => problem.error.host !== joins && concerns(problem, selectedNodes),
+    ),
     ...(checks.has('start quorum') && isFormed ? startProblems(cluster, change, observed) : []),
-    ...(checks.has('whole cluster') && !isFormed ? archivedData(cluster, change, observed) : []),
+    ...(checks.has('whole cluster') && !isFormed ? archivedDataNotes(cluster, change, observed) : []),
     ...(checks.has('release') ? releaseProblems(cluster.version, observed, cluster.auth) : []),
   ]
 }
 
-/** Without the host of the removed member, as its state must not affect the others. */
+/** Drops the host of the member that is being removed, as its state must not affect the others. */
 export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, observed: ObservedState): ObservedState {
   if (leaves === undefined) return observed
   const names = cluster.nodes.map(({ name }) => name)
@@ -82,8 +91,9 @@ export function withoutRemoved(cluster: Cluster, { leaves }: ProviderOptions, ob
 }
 
 /**
- * Refuses only runs that give the members the unit of the inventory. A change of members may be a repair, so only the
- * host of the joining member can refuse it.
+ * Reports systemd units that `service.dropIn` requires, but a host lacks. They are errors only if the run writes the
+ * unit of etcd. Adding or removing a member may be an urgent repair, so then they are only warnings, except on the host
+ * of the new member.
  */
 function missingRequirements(cluster: Cluster, change: ProviderOptions, observed: ObservedState): Problem[] {
   const { scope, mayLackUnits, joins, leaves } = change
@@ -94,21 +104,30 @@ function missingRequirements(cluster: Cluster, change: ProviderOptions, observed
   })
 }
 
-/** A restore checks the space for its data itself, as only it knows the size. */
+/**
+ * Hides a lack of disk space from the preflight, except for the binaries. A restore checks the space itself, as only it
+ * knows the size of the data.
+ */
 function withEnoughSpace({ paths }: Cluster, observed: ObservedState): ObservedState {
   return reachedHosts(observed).reduce(
     (state, [host]) =>
       withHost(state, host, ({ space }) => ({
-        space: new Map([...space].map(([path, of]) => [path, path === paths.bin ? of : { ...of, freeKiB: Infinity }])),
+        space: new Map(
+          [...space].map(([path, disk]) => [path, path === paths.bin ? disk : { ...disk, freeKiB: Infinity }]),
+        ),
       })),
     observed,
   )
 }
 
-/** `down` keeps the data, but a new cluster does not use it. */
-function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions, observed: ObservedState): Problem[] {
+/** Before a bootstrap, notes the data that `down` has renamed and kept, which the new cluster will not use. */
+function archivedDataNotes(
+  cluster: Cluster,
+  { restores, recorded }: ProviderOptions,
+  observed: ObservedState,
+): Problem[] {
   if (restores !== undefined || recorded !== undefined) return []
-  // Without `pki/`, a running cluster does not count as formed. Advice to replace its data would be wrong.
+  // Without `pki/`, a running cluster may not count as bootstrapped. Do not advise replacing its data.
   if (reachedHosts(observed).some(([, { process }]) => process !== undefined)) return []
   return setAsideAt(cluster, observed).map(({ hosts, folders }) =>
     noteOn(hosts.join(', '), {
@@ -119,13 +138,15 @@ function archivedData(cluster: Cluster, { restores, recorded }: ProviderOptions,
 }
 
 /** Members started with `up --on` cannot serve if too few of the others run. */
-function startProblems(cluster: Cluster, { on }: ProviderOptions, observed: ObservedState): Problem[] {
-  if (on === undefined) return []
-  const starts = reachedHosts(observed).some(([name, { process }]) => on.has(name) && process === undefined)
-  return starts ? checkStartQuorum(cluster, observed, on) : []
+function startProblems(cluster: Cluster, { on: selectedNodes }: ProviderOptions, observed: ObservedState): Problem[] {
+  if (selectedNodes === undefined) return []
+  const startsMember = reachedHosts(observed).some(
+    ([name, { process }]) => selectedNodes.has(name) && process === undefined,
+  )
+  return startsMember ? checkStartQuorum(cluster, observed, selectedNodes) : []
 }
 
-function unreachableMayWait(
+function unreachableAsWarnings(
   { withoutUnreachable }: ProviderOptions,
   observed: ObservedState,
   problems: Problem[],
@@ -133,7 +154,7 @@ function unreachableMayWait(
   if (withoutUnreachable !== true || reachedHosts(observed).length === 0) return problems
   return problems.map((problem) => {
     const { host } = problem.error
-    const absent = host !== undefined && observed.hosts.get(host)?.kind === 'unreachable'
-    return absent ? { ...problem, warning: true as const } : problem
+    const isUnreachable = host !== undefined && observed.hosts.get(host)?.kind === 'unreachable'
+    return isUnreachable ? { ...problem, warning: true as const } : problem
   })
 }

@@ -4,7 +4,7 @@ import type { Secret } from '#base/secret.ts'
 import { needsPassword } from '#deployed/login/layout.ts'
 import { desiredMembers } from '#desired/build-members.ts'
 import { ClusterPki } from '#desired/cluster-pki.ts'
-import { bringBinaries, type BroughtBinaries } from '#desired/fetch-binaries.ts'
+import { fetchBinaries, type BinariesToPush } from '#desired/fetch-binaries.ts'
 import { withKeptSettings } from '#desired/kept-settings.ts'
 import type { StageTarget, DesiredState, EtcdChange } from '#desired/state.ts'
 import type { HostReading, Occasion, Probe, Preparation, Provider } from '#engine/playbook.ts'
@@ -13,13 +13,15 @@ import type { Cluster, NodeName, Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { readStoredLists, withStoredLists, type StoredLists } from '#observe/data/stored-member-list.ts'
-import { asFound } from '#observe/foreign/as-found.ts'
+import { asUnmanagedHost } from '#observe/foreign/as-found.ts'
 import { readHost } from '#observe/parse/host.ts'
+import { warnOfPartitions, withOnePartition } from '#observe/partitions.ts'
 import { etcdProbe, hostProbe, peerPortsProbes, peersProbe } from '#observe/probe/host.ts'
 import type { ParsedProbe } from '#observe/probe/parsed.ts'
-import { warnOfSides, withOneSide } from '#observe/sides.ts'
 import { reached, reachedHosts, type ObservedHost, type ObservedState } from '#observe/state.ts'
-import type { Left } from '#pki/state.ts'
+import { isUsersClient } from '#pki/own-client.ts'
+import { revokedByUser } from '#pki/revocation/by-user.ts'
+import type { RemovedHost } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
 import { signerProblems } from '#preflight/certificates/signer.ts'
@@ -30,47 +32,60 @@ import { additionsOfFeatures } from '../feature.ts'
 import type { Session } from '../session.ts'
 import { isPartOfRestore, type ChangeRun, type ProviderOptions } from './cluster-change.ts'
 import { clusterProblems, withoutRemoved } from './cluster-problems.ts'
-import { fittingFormation } from './fitting-formation.ts'
+import { decideFittingBootstrapState } from './fitting-formation.ts'
 import { someMembers, wholeInventory } from './scope.ts'
 import { readSecrets } from './step-inputs.ts'
 
 export type ClusterProvider = Provider<DesiredState, ObservedState, StageTarget>
 
-/** Provides one etcd cluster to the engine: its probes, its desired state and its checks. */
+/**
+ * The engine plans and applies changes, but knows nothing of etcd. This class supplies that knowledge for one run of a
+ * command. The engine reads the hosts with the scripts from `probes`, parses the output with `observedFrom`, gets the
+ * desired state from `prepare`, and refuses if a check finds problems.
+ *
+ * In the options, `joins` and `leaves` are the members that the run adds and removes, `restores` is the snapshot that
+ * it restores, and `scope` says what it checks and may write. A store is the opened directory `pki/`.
+ */
 export class EtcdProvider implements ClusterProvider {
   readonly #options: ProviderOptions
   readonly #cluster: Cluster
   /** The cluster token, if this run bootstraps a cluster. */
   readonly #freshToken = randomBytes(16).toString('hex')
   readonly #pki: ClusterPki
-  #binaries: Promise<BroughtBinaries> | undefined
-  #before: ObservedState | undefined
+  #binaries: Promise<BinariesToPush> | undefined
+  #lastObserved: ObservedState | undefined
   #hasObservedCluster = false
+  /** The member lists that `readMore` has read from the members' databases. */
   #storedLists: StoredLists = new Map()
   readonly #parsed = new WeakMap<HostReading, ObservedHost>()
   readonly certainToChange: boolean
   readonly reusesReadings: boolean
   readonly #store: PkiStore | undefined
-  /** The facts in `pki/` at the start of the run, which changes them. */
-  readonly #recorded: { isFormed: boolean; left: readonly Left[] }
-  /** The store after the last `prepare`, unless the hosts have other certificates. */
-  #ready: PkiStore | undefined
+  /**
+   * What `pki/` recorded at the start of the run: whether the cluster is bootstrapped, and the removed members whose
+   * hosts need a cleanup. The run itself may change these records.
+   */
+  readonly #recorded: { isFormed: boolean; left: readonly RemovedHost[] }
+  /** The store as the last `prepare` has left it. Undefined if `pki/` does not match the certificates on the hosts. */
+  #preparedStore: PkiStore | undefined
 
   /** Reads `pki/` first, which the checks need. */
   static async open(options: ProviderOptions, state: StoredState): Promise<EtcdProvider> {
-    const pki = pkiOf(options, state)
+    const pki = createClusterPki(options, state)
     return new EtcdProvider(options, state, pki, await pki.open())
   }
 
   /** Without `store`, the checks treat `pki/` as missing. */
-  constructor(options: ProviderOptions, state: StoredState, pki = pkiOf(options, state), store?: PkiStore) {
+  constructor(options: ProviderOptions, state: StoredState, pki = createClusterPki(options, state), store?: PkiStore) {
     this.#options = options
-    this.#cluster = clusterOf(options)
+    this.#cluster = clusterDuringRun(options)
     this.#pki = pki
-    // Without `pki/`, certificates must be issued.
-    this.certainToChange = store === undefined || options.isCertain === true
-    // Clients wait for the first member of a restore.
-    this.reusesReadings = options.restores?.isOnHost === true
+    // If a change is certain, the engine locks the hosts before it reads them. Without `pki/`, it must issue
+    // certificates.
+    this.certainToChange = store === undefined || options.locksAtOnce === true
+    // Clients are waiting during a restore. If its file is on a host already, save a round trip by starting from the
+    // readings of the hosts that the operation has just taken.
+    this.reusesReadings = options.restores?.isFileOnHost === true
     this.#store = store
     this.#recorded = { isFormed: store?.records.formed !== undefined, left: store?.records.left ?? [] }
   }
@@ -78,16 +93,18 @@ export class EtcdProvider implements ClusterProvider {
   readonly probes = (host: string, when: Occasion = 'before changes'): Probe[] => {
     const node = this.#nodeOf(host)
     if (node === undefined) return []
-    const probes = [hostProbe(this.#cluster, node, this.#before?.hosts.get(host)), etcdProbe(this.#cluster, node)]
+    const probes = [hostProbe(this.#cluster, node, this.#lastObserved?.hosts.get(host)), etcdProbe(this.#cluster, node)]
     probes.push(...this.#moreProbes(host))
-    // Until the hosts have shown a cluster, the run may have to bootstrap one.
-    const isAlone = this.#options.restores?.isOnHost === true
-    if (when === 'before changes' && !this.#hasObservedCluster && !isAlone)
+    // Until a host shows an existing cluster, the run may have to bootstrap one, so also probe the network between the
+    // peers. The first member of a restore from a file on its host starts alone, and needs no peers.
+    const isFirstOfRestore = this.#options.restores?.isFileOnHost === true
+    if (when === 'before changes' && !this.#hasObservedCluster && !isFirstOfRestore)
       return [...probes, peersProbe(this.#cluster, node)]
-    // The removal of a member is checked before every wave.
+    // The quorum check before the stop of a member needs the links between members. A run that adds or removes a member
+    // needs them before every batch of changes.
     const { joins, leaves } = this.#options
     const needsLinks = when !== 'during changes' || (joins ?? leaves) !== undefined
-    return needsLinks ? [...probes, ...peerPortsProbes(this.#cluster, host, this.#before)] : probes
+    return needsLinks ? [...probes, ...peerPortsProbes(this.#cluster, host, this.#lastObserved)] : probes
   }
 
   #nodeOf(host: string): Node | undefined {
@@ -98,27 +115,30 @@ export class EtcdProvider implements ClusterProvider {
   #moreProbes(host: string): ParsedProbe[] {
     const { probes = [] } = this.#options
     const node = this.#nodeOf(host)
-    return node === undefined ? [] : probes.map((of) => of(clusterOn(this.#cluster, node)))
+    return node === undefined ? [] : probes.map((makeProbe) => makeProbe(clusterOn(this.#cluster, node)))
   }
 
   #parse(readings: ReadonlyMap<string, HostReading>): ObservedState {
     const parse = (name: string, reading: HostReading): ObservedHost => {
-      const on = this.#parsed.get(reading) ?? readHost(this.#cluster, reading, this.#moreProbes(name))
-      this.#parsed.set(reading, on)
-      const found = asFound(this.#cluster, name, on)
-      return this.#options.correct?.(this.#cluster, name, found) ?? found
+      const hostState = this.#parsed.get(reading) ?? readHost(this.#cluster, reading, this.#moreProbes(name))
+      this.#parsed.set(reading, hostState)
+      const adjusted = asUnmanagedHost(this.#cluster, name, hostState)
+      return this.#options.correct?.(this.#cluster, name, adjusted) ?? adjusted
     }
     return { hosts: new Map([...readings].map(([name, reading]) => [name, parse(name, reading)])) }
   }
 
+  /** Reads the member lists in the databases of stopped members, so that they can be compared before one starts. */
   readonly readMore: NonNullable<ClusterProvider['readMore']> = async (readings, hosts) => {
     // A restore replaces all data.
     if (this.#options.restores !== undefined) return
     const observed = this.#parse(readings)
     this.#storedLists = await readStoredLists({ ...hosts, cluster: this.#cluster }, observed)
-    const { on, joins, leaves, emit } = this.#options
+    const { on: selectedNodes, joins, leaves, emit } = this.#options
     const mayStart = (host: NodeName): boolean =>
-      (joins ?? leaves) === undefined && on?.has(host) !== false && reached(observed, host)?.process === undefined
+      (joins ?? leaves) === undefined &&
+      selectedNodes?.has(host) !== false &&
+      reached(observed, host)?.process === undefined
     for (const [host, list] of this.#storedLists)
       if (list === undefined && mayStart(host))
         emit({
@@ -129,11 +149,11 @@ export class EtcdProvider implements ClusterProvider {
   }
 
   readonly observedFrom = (readings: ReadonlyMap<string, HostReading>): ObservedState => {
-    const observed = withOneSide(withStoredLists(this.#parse(readings), this.#storedLists))
-    warnOfSides(this.#options.emit, observed)
-    this.#before = observed
+    const observed = withOnePartition(withStoredLists(this.#parse(readings), this.#storedLists))
+    warnOfPartitions(this.#options.emit, observed)
+    this.#lastObserved = observed
     this.#hasObservedCluster ||= reachedHosts(observed).some(
-      ([, on]) => on.formed !== undefined || on.process !== undefined,
+      ([, hostState]) => hostState.formed !== undefined || hostState.process !== undefined,
     )
     return observed
   }
@@ -141,76 +161,97 @@ export class EtcdProvider implements ClusterProvider {
   readonly textOn = (observed: ObservedState, host: string, path: string): string | undefined =>
     reached(observed, host)?.files.get(path)?.text
 
-  readonly check = (all: ObservedState): Problem[] => {
+  readonly check = (observed: ObservedState): Problem[] => {
     const isFormed = this.#hasObservedCluster || this.#recorded.isFormed
-    const { left } = this.#recorded
-    return clusterProblems(this.#options, { cluster: this.#cluster, store: this.#store, isFormed, left }, all)
+    const { left: pendingCleanups } = this.#recorded
+    return clusterProblems(
+      this.#options,
+      { cluster: this.#cluster, store: this.#store, isFormed, left: pendingCleanups },
+      observed,
+    )
   }
 
-  readonly checkDesired = ({ formation }: DesiredState, all: ObservedState): Problem[] => {
-    const observed = withoutRemoved(this.#cluster, this.#options, all)
-    // `plan` of a new cluster has written nothing to `pki/`.
-    const isIsolating = this.#pki.peerName(this.#ready, formation) !== this.#ready?.peerName
+  readonly checkDesired = ({ formation }: DesiredState, withLeavingHost: ObservedState): Problem[] => {
+    const observed = withoutRemoved(this.#cluster, this.#options, withLeavingHost)
+    // `peerPortProblems` reports a peer port that admits client certificates. Skip it if this run closes the port to
+    // them, by reserving a common name for peers. `pki/` does not have that name yet during the `plan` of a new
+    // cluster.
+    const willReservePeerName = this.#pki.peerName(this.#preparedStore, formation) !== this.#preparedStore?.peerName
     return [
       // An expired CA is no obstacle to its replacement.
-      ...(this.#options.caChange === undefined ? expiredCaProblems(this.#cluster, this.#ready, new Date()) : []),
-      ...validityProblems(this.#cluster, observed, this.#ready, this.#restarted()),
-      ...(this.#options.scope.checks.includes('whole cluster') && !isIsolating
-        ? peerPortProblems(this.#cluster, this.#ready)
+      ...(this.#options.caChange === undefined
+        ? expiredCaProblems(this.#cluster, this.#preparedStore, new Date())
+        : []),
+      ...validityProblems(this.#cluster, observed, this.#preparedStore, this.#restartedAsTheyAre()),
+      ...(this.#options.scope.checks.includes('whole cluster') && !willReservePeerName
+        ? peerPortProblems(this.#cluster, this.#preparedStore)
         : []),
       ...(this.#options.scope.checks.includes('whole cluster')
-        ? signerProblems(this.#cluster, this.#ready, this.#pki.outdated(this.#ready, observed))
+        ? signerProblems(
+            this.#cluster,
+            this.#preparedStore,
+            this.#pki.certificates.outdated(this.#preparedStore, observed),
+          )
         : []),
     ]
   }
 
   /** The members that this run restarts without writing their files. */
-  #restarted(): ReadonlySet<NodeName> | undefined {
-    const { scope, on } = this.#options
+  #restartedAsTheyAre(): ReadonlySet<NodeName> | undefined {
+    const { scope, on: selectedNodes } = this.#options
     return scope.checks.includes('present files')
-      ? (on ?? new Set(this.#cluster.nodes.map(({ name }) => name)))
+      ? (selectedNodes ?? new Set(this.#cluster.nodes.map(({ name }) => name)))
       : undefined
   }
 
+  /** The quorum check: returns a problem if this change would take down a member that the cluster needs. */
   readonly guard = (change: EtcdChange, _: DesiredState, observed: ObservedState): Problem | undefined =>
     guard(this.#cluster, change, observed)
 
+  /**
+   * Computes the desired state for the stage `target`. With the purpose `apply`, it first downloads the binaries and
+   * issues the certificates that are due. `compare` only asks whether anything would change, and gets undefined if such
+   * work is needed.
+   */
   readonly prepare = async (
-    all: ObservedState,
+    withLeavingHost: ObservedState,
     { purpose, target }: Preparation<StageTarget>,
   ): Promise<DesiredState | undefined> => {
-    const { on, joins, restores, leaves, caChange, emit } = this.#options
-    const observed = withoutRemoved(this.#cluster, this.#options, all)
+    const { on: selectedNodes, joins, restores, leaves, caChange, emit } = this.#options
+    const observed = withoutRemoved(this.#cluster, this.#options, withLeavingHost)
     const cluster = this.#options.clusterAt?.(this.#cluster, target) ?? this.#cluster
     const store = await this.#pki.open()
     const facts = { cluster, store, freshToken: restores?.prepared?.token ?? this.#freshToken, purpose }
-    const { formation, isPkiCurrent } = await fittingFormation(this.#options, facts, observed)
+    // `formation` says whether the cluster exists already, or must be bootstrapped.
+    const { formation, isPkiCurrent } = await decideFittingBootstrapState(this.#options, facts, observed)
     if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
-    const due = store === undefined ? [] : this.#pki.due(store, observed, cluster)
-    const unremembered = this.#pki.unremembered(store, observed, formation)
-    const listIsDue = store !== undefined && this.#pki.listIsDue(store)
-    if (purpose === 'compare' && (store === undefined || due.length > 0 || listIsDue || unremembered !== undefined))
+    // The pending work in `pki/`: certificates to issue, a cluster ID to record, and a new revocation list.
+    const due = store === undefined ? [] : this.#pki.certificates.due(store, observed, cluster)
+    const unrecorded = this.#pki.unremembered(store, observed, formation)
+    const isCrlDue = store !== undefined && (this.#pki.listIsDue(store) || this.#revokesUnused(store, observed))
+    if (purpose === 'compare' && (store === undefined || due.length > 0 || isCrlDue || unrecorded !== undefined))
       return undefined
     const mayWrite = purpose === 'apply' && this.#options.scope.writes.includes('files')
     // Gets the binaries first, so that no CA is created if they are missing.
     const binaries = this.#usesBinaries() ? await this.#getBinaries(observed, mayWrite) : undefined
-    const ready = mayWrite ? await this.#pki.write(store, observed, formation, cluster) : store
-    this.#ready = isPkiCurrent ? ready : undefined
+    const preparedStore = mayWrite ? await this.#pki.write(store, observed, formation, cluster) : store
+    this.#preparedStore = isPkiCurrent ? preparedStore : undefined
     if (binaries === 'not-at-hand' && purpose === 'compare') return undefined
     const isRestore = restores !== undefined
     const { settings } = this.#options.scope
+    // Set if the run changes only these settings of etcd, and members keep their unit and all others.
     const onlySettings = settings === 'all' ? undefined : settings
     const additions = onlySettings
       ? []
-      : await additionsOfFeatures({ cluster, store: ready, formation, observed, mayWrite, isRestore })
+      : await additionsOfFeatures({ cluster, store: preparedStore, formation, observed, mayWrite, isRestore })
     const restartTogether = this.#options.restartsTogether?.(target) ?? false
     const members = desiredMembers({
       cluster,
       observed,
       formation,
       joins,
-      store: ready,
-      peerName: this.#pki.peerName(ready, formation),
+      store: preparedStore,
+      peerName: this.#pki.peerName(preparedStore, formation),
       due: mayWrite ? [] : due,
       brought: binaries === 'not-at-hand' ? undefined : binaries,
       secrets: await this.#secrets(),
@@ -221,22 +262,26 @@ export class EtcdProvider implements ClusterProvider {
     return {
       cluster,
       formation,
-      ca: ready && caChange?.targetOf(ready),
-      on,
+      ca: preparedStore && caChange?.targetOf(preparedStore),
+      revokedByUser: preparedStore && revokedByUser(preparedStore),
+      on: selectedNodes,
       joins,
       restores,
       leaves: leaves && { ...leaves, ...(leaves.node?.paths && { paths: leaves.node.paths }) },
       ...(await this.#options.login?.(observed)),
       restartTogether,
-      ...(restartTogether && { together: true as const }),
       members: onlySettings ? withKeptSettings(members, observed, onlySettings) : members,
     }
   }
 
+  #revokesUnused(store: PkiStore, observed: ObservedState): boolean {
+    return this.#options.scope.writes.includes('files') && this.#pki.hasUnusedKeys(store, observed)
+  }
+
   /** Returns the clients to which `apply` would issue a certificate in an existing `pki/`. */
   dueClients(observed: ObservedState): string[] {
-    const due = this.#store === undefined ? [] : this.#pki.due(this.#store, observed)
-    return due.flatMap(({ kind, name }) => (kind === 'client' ? [name] : []))
+    const due = this.#store === undefined ? [] : this.#pki.certificates.due(this.#store, observed)
+    return due.filter(isUsersClient).map(({ name }) => name)
   }
 
   /** Describes what `apply` would change in `pki/`. */
@@ -244,7 +289,7 @@ export class EtcdProvider implements ClusterProvider {
     return this.#pki.toBeMade(await this.#pki.open(), observed)
   }
 
-  /** Whether the release was at hand when the desired state was prepared. `plan` downloads nothing. */
+  /** Whether the binaries were available when the desired state was prepared. `plan` downloads nothing. */
   hasBinaries(): boolean {
     return this.#binaries !== undefined
   }
@@ -260,32 +305,33 @@ export class EtcdProvider implements ClusterProvider {
     return readSecrets({ cluster: this.#cluster, reveal }, uses?.secretsOf)
   }
 
-  async #getBinaries(observed: ObservedState, download: boolean): Promise<BroughtBinaries | 'not-at-hand'> {
+  async #getBinaries(observed: ObservedState, download: boolean): Promise<BinariesToPush | 'not-at-hand'> {
     if (this.#binaries !== undefined) return this.#binaries
-    const architectures = new Set(reachedHosts(observed).flatMap(([, on]) => on.architecture ?? []))
+    const architectures = new Set(reachedHosts(observed).flatMap(([, hostState]) => hostState.architecture ?? []))
     const binaries = await (this.#options.getBinaries?.(this.#options, observed) ??
-      bringBinaries({ ...this.#options, cluster: this.#cluster, architectures, download }))
+      fetchBinaries({ ...this.#options, cluster: this.#cluster, architectures, download }))
     if (binaries !== 'not-at-hand') this.#binaries = Promise.resolve(binaries)
     return binaries
   }
 }
 
 /** Opens a provider for the cluster of the session. By default, it prepares and checks what `up` does. */
-export async function openProvider(session: Session, change: ProviderWishes = {}): Promise<EtcdProvider> {
-  const { cluster, emit, signal, on } = session
-  const { scope = on === undefined ? wholeInventory : someMembers } = change
-  // A member that joins during `tls enable` still needs the password, although the inventory no longer does.
-  const setUp = change.joins === undefined ? cluster : (change.clusterAt?.(cluster, undefined) ?? cluster)
+export async function openProvider(session: Session, change: ProviderRequest = {}): Promise<EtcdProvider> {
+  const { cluster, emit, signal, on: selectedNodes } = session
+  const { scope = selectedNodes === undefined ? wholeInventory : someMembers } = change
+  // A member that joins during `tls enable` gets the settings of the others, not yet those of the inventory. So it may
+  // need the password of etcd's user root, even if the inventory no longer does.
+  const clusterAtJoin = change.joins === undefined ? cluster : (change.clusterAt?.(cluster, undefined) ?? cluster)
   const options: ProviderOptions = {
     cluster,
     emit,
     signal,
-    on,
+    on: selectedNodes,
     scope,
     recorded: await session.state.record.read(),
     reveal: session.reveal,
     login:
-      needsPassword(setUp) && scope.writes.includes('files')
+      needsPassword(clusterAtJoin) && scope.writes.includes('files')
         ? (await import('#login/desired-login.ts')).desiredLogin(session, {
             isRestore: change.restores !== undefined,
           })
@@ -295,16 +341,24 @@ export async function openProvider(session: Session, change: ProviderWishes = {}
   return EtcdProvider.open(options, session.state)
 }
 
-export type ProviderWishes = ChangeRun & Pick<ProviderOptions, 'recorded' | 'on'>
+/** What a command passes to `openProvider`: how its run differs from `up`. The other options come from the session. */
+export type ProviderRequest = ChangeRun & Pick<ProviderOptions, 'recorded' | 'on'>
 
-function clusterOf({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
+function clusterDuringRun({ cluster, leaves, clusterDuring }: ProviderOptions): Cluster {
   const remaining = leaves === undefined ? cluster : withoutNode(cluster, leaves.name)
   return clusterDuring?.(remaining) ?? remaining
 }
 
-function pkiOf(options: ProviderOptions, state: StoredState): ClusterPki {
+function createClusterPki(options: ProviderOptions, state: StoredState): ClusterPki {
   const replacesRevoked = options.scope.writes.includes('inventory')
   const isFirstUp = options.restores === undefined && options.operation === undefined
   const isRecovery = isPartOfRestore(options)
-  return new ClusterPki({ ...options, state, cluster: clusterOf(options), replacesRevoked, isFirstUp, isRecovery })
+  return new ClusterPki({
+    ...options,
+    state,
+    cluster: clusterDuringRun(options),
+    replacesRevoked,
+    isFirstUp,
+    isRecovery,
+  })
 }

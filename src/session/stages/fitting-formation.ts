@@ -1,5 +1,5 @@
 import { combineErrors, warningOf } from '#base/errors.ts'
-import type { Formation } from '#desired/formation.ts'
+import type { BootstrapState } from '#desired/formation.ts'
 import type { StageTarget } from '#desired/state.ts'
 import type { Preparation } from '#engine/playbook.ts'
 import { concerns, type Problem } from '#engine/problem.ts'
@@ -7,13 +7,13 @@ import type { Cluster } from '#inventory/model.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { decideBootstrapState } from '#preflight/bootstrap-state.ts'
 import { laterCluster } from '#preflight/certificates/later-cluster.ts'
 import { checkPkiCurrent } from '#preflight/certificates/pki-current.ts'
 import { takeBackAdvice } from '#preflight/certificates/pki-match.ts'
-import { checkEndedMembers } from '#preflight/members/ended.ts'
+import { checkFormerMembers } from '#preflight/members/former-members.ts'
 import { membershipProblems, versionProblems } from '#preflight/members/membership.ts'
-import { notFormed } from '#preflight/not-bootstrapped.ts'
+import { notBootstrapped } from '#preflight/not-bootstrapped.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
 import { isPartOfRestore, type ProviderOptions } from './cluster-change.ts'
 
@@ -25,46 +25,67 @@ interface Facts {
 }
 
 /**
- * Decides whether the hosts have a cluster or must bootstrap one. Throws if `pki/`, the hosts or the members do not fit
- * the inventory: the engine asks before every wave, so no certificate is issued for a member or an address that etcd
- * does not know. A run that writes no files only warns if `pki/` is not current.
+ * Decides whether the hosts have a cluster or must bootstrap one, and returns that as `formation`. Throws if `pki/`,
+ * the hosts or the members do not match the inventory. This runs before every batch of changes, so no certificate is
+ * issued for a member or an address that etcd does not know.
+ *
+ * `change.scope` says what the run checks and may write. If it makes no new files from `pki/`, an outdated `pki/` is
+ * only a warning, and `isPkiCurrent` is false.
  */
-export async function fittingFormation(
+export async function decideFittingBootstrapState(
   change: ProviderOptions,
   { cluster, store, freshToken, purpose }: Facts,
   observed: ObservedState,
-): Promise<{ formation: Formation; isPkiCurrent: boolean }> {
-  const { joins, leaves, mixesReleases, on, scope, emit } = change
+): Promise<{ formation: BootstrapState; isPkiCurrent: boolean }> {
+  const { joins, leaves, mixesReleases, on: selectedNodes, scope, emit } = change
+  // The hosts may keep a copy of `pki/` for other administrators. An inventory without the key `state` would leave that
+  // copy outdated.
   for (const { error } of checkUnshared(cluster, observed)) {
-    if (needsSharing(change, purpose)) throw error
+    if (mustUpdateSharedCopy(change, purpose)) throw error
     emit({ type: 'warning', ...warningOf(error) })
   }
   const needsPki = scope.checks.includes('new files')
-  const mismatches = await checkPkiCurrent(cluster, observed, store)
-  const others = [...(needsPki ? mismatches : []), ...checkEndedMembers(observed, store)]
-  if (others.length > 0) throw doNotFit('hosts', others)
-  const [mismatch] = mismatches
-  if (mismatch !== undefined) emit({ type: 'warning', ...warningOf(mismatch.error) })
-  const later = laterCluster(cluster, observed, store)
-  const formed = (needsPki ? undefined : later) ?? store?.records.formed
-  const decided = decideFormation(cluster, observed, formed, freshToken, joins, { on, local: change.recorded })
+  const pkiProblems = await checkPkiCurrent(cluster, observed, store)
+  const refusals = [...(needsPki ? pkiProblems : []), ...checkFormerMembers(observed, store)]
+  if (refusals.length > 0) throw mismatchError('hosts', refusals)
+  const [pkiProblem] = pkiProblems
+  if (pkiProblem !== undefined) emit({ type: 'warning', ...warningOf(pkiProblem.error) })
+  // The hosts' cluster may be newer than the one that `pki/` has recorded (`formed`), as after a restore from another
+  // machine. A run that does not need `pki/` accepts that cluster. Any other run goes by the recorded one.
+  const newerCluster = laterCluster(cluster, observed, store)
+  const bootstrap = (needsPki ? undefined : newerCluster) ?? store?.records.formed
+  const decided = decideBootstrapState(cluster, observed, bootstrap, freshToken, joins, {
+    on: selectedNodes,
+    local: change.recorded,
+  })
   if ('refused' in decided) {
-    if (later !== undefined && needsPki) for (const { error } of decided.refused) error.next.push(takeBackAdvice())
-    throw doNotFit('hosts', decided.refused)
+    if (newerCluster !== undefined && needsPki)
+      for (const { error } of decided.refused) error.next.push(takeBackAdvice())
+    throw mismatchError('hosts', decided.refused)
   }
   const { formation } = decided
+  // An existing cluster (`formed`) has a member list to compare. Before a bootstrap, only the releases can differ.
   const check = formation.kind === 'formed' ? membershipProblems : versionProblems
-  const misfits = ofTargets(check(cluster, observed, { joins, leaves, mixesReleases }), cluster, change, observed)
-  if (misfits.length > 0) throw doNotFit('members', misfits)
+  const memberProblems = problemsOfSelectedNodes(
+    check(cluster, observed, { joins, leaves, mixesReleases }),
+    cluster,
+    change,
+    observed,
+  )
+  if (memberProblems.length > 0) throw mismatchError('members', memberProblems)
   if (formation.kind === 'bootstrap' && !scope.writes.includes('new cluster'))
-    throw notFormed(scope.writes.includes('inventory'))
-  return { formation, isPkiCurrent: mismatch === undefined }
+    throw notBootstrapped(scope.writes.includes('inventory'))
+  return { formation, isPkiCurrent: pkiProblem === undefined }
 }
 
-/** Repairs and unattended renewals must not fail for it, and neither must an `up` that has nothing to change. */
-function needsSharing(change: ProviderOptions, purpose: Facts['purpose']): boolean {
+/**
+ * Whether the run must be refused if it would not update the hosts' shared copy of `pki/`. That is only a warning for
+ * repairs, for unattended renewals, and for an `up` that has nothing to change.
+ */
+function mustUpdateSharedCopy(change: ProviderOptions, purpose: Facts['purpose']): boolean {
   const { scope, joins, leaves, renewal } = change
   const isRepair = isPartOfRestore(change) || (joins ?? leaves) !== undefined
+  // These renewals select certificates by their age, as scheduled jobs do.
   const isUnattended = renewal?.lastThird === true || renewal?.withinDays !== undefined
   if (!scope.writes.includes('files') || isRepair || isUnattended) return false
   return !scope.writes.includes('inventory') || purpose === 'apply'
@@ -74,20 +95,20 @@ function needsSharing(change: ProviderOptions, purpose: Facts['purpose']): boole
  * With `--on`, only the members that are changed must match the inventory. All must run the release that it names, as
  * files are written for that release.
  */
-function ofTargets(
+function problemsOfSelectedNodes(
   problems: Problem[],
   cluster: Cluster,
-  { on, leaves, mixesReleases }: ProviderOptions,
+  { on: selectedNodes, leaves, mixesReleases }: ProviderOptions,
   observed: ObservedState,
 ): Problem[] {
-  if (on === undefined) return problems
-  // A member may be removed because it cannot be identified.
-  const unclear = leaves === undefined ? targetProblems(cluster, observed, on) : []
-  const found = [unclear, problems.filter((problem) => concerns(problem, on))]
-  return found.find((each) => each.length > 0) ?? versionProblems(cluster, observed, { mixesReleases })
+  if (selectedNodes === undefined) return problems
+  // Skip this check for a removal: the user may be removing the member because it cannot be identified.
+  const identityProblems = leaves === undefined ? targetProblems(cluster, observed, selectedNodes) : []
+  const problemGroups = [identityProblems, problems.filter((problem) => concerns(problem, selectedNodes))]
+  return problemGroups.find((each) => each.length > 0) ?? versionProblems(cluster, observed, { mixesReleases })
 }
 
-function doNotFit(who: 'hosts' | 'members', problems: readonly Problem[]): Error {
+function mismatchError(who: 'hosts' | 'members', problems: readonly Problem[]): Error {
   const errors = problems.map(({ error }) => error)
   return combineErrors(errors, `${errors.length} ${who} do not match this inventory; nothing was changed`)
 }

@@ -7,6 +7,8 @@ import type { Session } from '../session.ts'
 export interface FollowUp {
   /** Refuses the command before the stages change a host. */
   check?(session: Session): Promise<void>
+  /** Asks its questions if the stages are about to change a host. Otherwise, only `apply` asks them. */
+  confirm?(session: Session, observed: ObservedState): Promise<void>
   /** Returns the changes that `apply` would make. `reissued`: the clients for which the stages issue a certificate. */
   plan?(
     session: Session,

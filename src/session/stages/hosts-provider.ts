@@ -4,8 +4,8 @@ import type { Provider } from '#engine/playbook.ts'
 import type { Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { readHost } from '#observe/parse/host.ts'
+import { withOnePartition } from '#observe/partitions.ts'
 import { etcdProbe, hostProbe, peerPortsProbes } from '#observe/probe/host.ts'
-import { withOneSide } from '#observe/sides.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { guard } from '#preflight/quorum/restart.ts'
 import { checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
@@ -13,9 +13,15 @@ import { unreachableProblems } from '#preflight/unreachable.ts'
 
 export type HostsProvider = Provider<DesiredHosts, ObservedState>
 
-/** Provides the hosts without certificates and binaries. The cluster does not need to exist. */
+/**
+ * Returns a provider, which tells the engine how to read and check the hosts, for runs that need neither certificates
+ * nor binaries. The cluster does not need to exist. `recorded` is the controller's record of an unfinished operation.
+ */
 export function hostsProvider(cluster: Cluster, recorded: OperationRecord | undefined): HostsProvider {
-  /** The first reading is made without the locks, so no quorum check uses it. */
+  /**
+   * The previous reading of the hosts, which is needed to build the probes that test the peer ports. The first reading
+   * therefore lacks these probes, but it is made without the locks, so no quorum check uses it.
+   */
   let before: ObservedState | undefined
   return {
     probes: (host, when = 'before changes') =>
@@ -27,7 +33,7 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
           ...(when === 'during changes' || before === undefined ? [] : peerPortsProbes(cluster, host, before)),
         ]),
     observedFrom: (readings) =>
-      (before = withOneSide({
+      (before = withOnePartition({
         hosts: new Map([...readings].map(([name, reading]) => [name, readHost(cluster, reading)])),
       })),
     check: (observed) => [...otherOperation(recorded, observed), ...unreachableHosts(cluster, observed)],
@@ -37,6 +43,7 @@ export function hostsProvider(cluster: Cluster, recorded: OperationRecord | unde
   }
 }
 
+/** Refuses if any operation is unfinished, according to the controller (`recorded`) or the hosts. */
 export function otherOperation(recorded: OperationRecord | undefined, observed: ObservedState): Problem[] {
   return checkUnfinished(unfinishedOperation(observed, recorded), undefined, observed)
 }

@@ -7,22 +7,23 @@ import { reached, withHost, type ObservedState } from '#observe/state.ts'
 import { withRenamedData } from '#steps/renamed-data.ts'
 import { contextOf, type Session } from '../session.ts'
 import { withLocks } from '../with-locks.ts'
-import { openProvider, type ProviderWishes, type EtcdProvider } from './etcd-provider.ts'
-import { ownChange } from './scope.ts'
+import { openProvider, type ProviderRequest, type EtcdProvider } from './etcd-provider.ts'
+import { singleChange } from './scope.ts'
 import { noInputs } from './step-inputs.ts'
 
 /**
- * Makes the checks of a run before the command writes anything, such as a snapshot or an edit of the inventory. Reads
- * the hosts itself if `observed` is missing. `checkController` checks the binaries and secrets.
+ * Runs the preflight, the checks for all reasons to refuse, before the command writes anything, such as a snapshot or
+ * an edit of the inventory. Reads the hosts itself if `observed` is undefined. Binaries and secrets are left to
+ * `checkController`.
  */
 export async function refuseEarly(
   session: Session,
   observed: ObservedState | undefined,
-  change: ProviderWishes,
+  change: ProviderRequest,
 ): Promise<void> {
-  const { provider, found } = await checkedProvider(session, observed, change)
+  const { provider, checkedState } = await checkedProvider(session, observed, change)
   // Takes all locks, to find another run before the inventory is edited, or a host that connects but cannot be read.
-  const probes = (host: string): Probe[] => (reached(found, host) === undefined ? provider.probes(host) : [])
+  const probes = (host: string): Probe[] => (reached(checkedState, host) === undefined ? provider.probes(host) : [])
   await withLocks(session, () => Promise.resolve(), probes)
 }
 
@@ -30,39 +31,52 @@ export async function refuseEarly(
 export async function refuseMismatch(
   session: Session,
   observed: ObservedState | undefined,
-  change: ProviderWishes = {},
+  change: ProviderRequest = {},
 ): Promise<void> {
   await checkedProvider(session, observed, change)
 }
 
+/**
+ * Runs the checks, and throws if one refuses. Returns the provider that has made them, and the state that it has
+ * checked.
+ */
 async function checkedProvider(
   session: Session,
   observed: ObservedState | undefined,
-  change: ProviderWishes,
-): Promise<{ provider: EtcdProvider; found: ObservedState }> {
+  change: ProviderRequest,
+): Promise<{ provider: EtcdProvider; checkedState: ObservedState }> {
   const provider = await openProvider(
+    // Check all nodes, whatever `--on` says. A command that changes only some of them names these in `change.on`.
     { ...session, on: undefined },
-    { scope: ownChange, recorded: undefined, uses: noInputs, ...change },
+    // `noInputs`: the checks need neither binaries nor secrets.
+    { scope: singleChange, recorded: undefined, uses: noInputs, ...change },
   )
   const { probes } = provider
   const context = { ...contextOf(session), probes }
-  const found =
+  // The quorum check for a removal (`leaves`) must know which members reach each other's peer ports. The provider's own
+  // probes read that, but the caller's `observed` may lack it.
+  const checkedState =
     observed === undefined
       ? await observeWith(provider, context)
       : change.leaves === undefined
         ? observed
         : await withPeerPorts(session, observed)
-  refuse(session, provider.check(found))
-  await provider.prepare(found, { purpose: 'compare' })
+  refuse(session, provider.check(checkedState))
+  // The result is not needed: preparing throws if `pki/` or the members do not match the inventory.
+  await provider.prepare(checkedState, { purpose: 'compare' })
   const { joins } = change
-  const host = joins === undefined ? undefined : reached(found, joins)
-  if (joins === undefined || host?.formed === undefined || host.found !== undefined) return { provider, found }
-  // Some checks pass only because of the old data, which the run renames once its member is removed.
-  const later = withHost(found, joins, (on) => withRenamedData(clusterOn(session.cluster, joins), on))
+  const host = joins === undefined ? undefined : reached(checkedState, joins)
+  // Continue only for a joining host that has a bootstrap marker (`formed`), and no member of another tool (`found`).
+  if (joins === undefined || host?.formed === undefined || host.found !== undefined) return { provider, checkedState }
+  // The host of the new member still has old data, which the run will rename. Some checks pass only because of that
+  // data, so repeat them on the predicted state without it.
+  const afterRename = withHost(checkedState, joins, (hostState) =>
+    withRenamedData(clusterOn(session.cluster, joins), hostState),
+  )
   refuse(
     session,
-    provider.check(later).filter(({ warning }) => warning !== true),
+    provider.check(afterRename).filter(({ warning }) => warning !== true),
   )
-  await provider.prepare(later, { purpose: 'compare' })
-  return { provider, found }
+  await provider.prepare(afterRename, { purpose: 'compare' })
+  return { provider, checkedState }
 }

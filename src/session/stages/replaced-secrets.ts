@@ -2,24 +2,29 @@ import { basename } from 'node:path'
 
 import { refusedError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
-import { addToHistory, replacementOf } from '#login/password-history.ts'
+import { addToHistory, readPasswordReplacement } from '#login/password-history.ts'
 import { confirmedOr } from '../confirm.ts'
 import type { Session } from '../session.ts'
 
 /** The secrets of features, by their paths on the hosts. */
 type Secrets = ReadonlyMap<string, Secret>
 
-/** Refuses a secret that an administrator has replaced, unless the user allows it. */
+/**
+ * If administrators share `pki/` (`cluster.state`), it has a history of the hashes of secrets. This refuses a secret
+ * that somebody has since replaced with a newer one, as installing it would undo that. With `mayAsk`, the user can
+ * allow it.
+ */
 export async function refuseReplacedSecrets(
   { cluster, state, ask, sharing }: Pick<Session, 'cluster' | 'state' | 'ask' | 'sharing'>,
   secrets: Secrets,
   { mayAsk }: { mayAsk: boolean },
 ): Promise<void> {
   if (cluster.state === undefined) return
-  // Only a repair gets this far without the state.
+  // Without the shared state, it is unknown whether a secret was replaced. Only repairs continue this far after a
+  // failed fetch.
   if (!mayAsk && secrets.size > 0 && sharing?.notFetched !== undefined) throw sharing.notFetched
   for (const [path, secret] of secrets) {
-    const replaced = await replacementOf(await state.openPki(), path, secret)
+    const replaced = await readPasswordReplacement(await state.openPki(), path, secret)
     if (replaced === undefined) continue
     const { by, at } = replaced
     const message = `your secret ${basename(path)} was replaced by ${by} at ${at.replace(/\.\d+Z$/, 'Z')}`
@@ -40,7 +45,7 @@ export async function recordSecrets(
 ): Promise<void> {
   if (cluster.state === undefined || secrets.size === 0) return
   const { passphrase } = cluster.state
-  const isAtHand = passphrase.from !== 'prompt' && (await reveal(passphrase).catch(() => undefined)) !== undefined
-  const store = isAtHand || changed.size > 0 ? await state.openPki() : undefined
+  const hasPassphrase = passphrase.from !== 'prompt' && (await reveal(passphrase).catch(() => undefined)) !== undefined
+  const store = hasPassphrase || changed.size > 0 ? await state.openPki() : undefined
   if (store !== undefined) for (const [path, secret] of secrets) await addToHistory(store, path, secret)
 }

@@ -1,4 +1,4 @@
-/** What a run checks, and what it may write. Neither follows from the other. */
+/** What a run checks, and what it may write. The two are chosen independently. */
 export interface Scope {
   checks: readonly Check[]
   writes: readonly Write[]
@@ -16,7 +16,7 @@ type Check =
   | 'start quorum'
   /** The release has no known bug that concerns this cluster. */
   | 'release'
-  /** What earlier members and clusters have left, and what the peer port and the signer need. */
+  /** Leftovers of earlier members and clusters, and the requirements of the peer port and of an external signer. */
   | 'whole cluster'
 
 type Write =
@@ -24,6 +24,7 @@ type Write =
   | 'files'
   /** All else that the inventory declares, such as a new certificate for a revoked client. */
   | 'inventory'
+  /** The run may bootstrap a cluster. */
   | 'new cluster'
 
 /** `up`, and the restores. */
@@ -41,7 +42,7 @@ export const someMembers: Scope = {
 }
 
 /** A command that makes one change to an existing cluster. */
-export const ownChange: Scope = { checks: ['new files'], writes: ['files'], settings: 'all' }
+export const singleChange: Scope = { checks: ['new files'], writes: ['files'], settings: 'all' }
 
 /** A command that starts or restarts members as they are. */
 export const presentFiles: Scope = { checks: ['present files'], writes: [], settings: [] }

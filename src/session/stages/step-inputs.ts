@@ -11,6 +11,7 @@ import type { Session } from '../session.ts'
 import type { ChangeRun } from './cluster-change.ts'
 import { refuseReplacedSecrets } from './replaced-secrets.ts'
 
+/** What the steps of a run need from the controller: etcd's binaries, and the secrets of features such as backups. */
 export type Inputs = NonNullable<ChangeRun['uses']>
 
 export const noInputs: Inputs = { binaries: false, secretsOf: [] }
@@ -27,10 +28,10 @@ export function inputsOf(stages: readonly Pick<EtcdStage, 'steps'>[]): Inputs {
 /** Returns the secrets among these files, by their paths on the hosts. Throws if one cannot be read. */
 export async function readSecrets(
   { cluster, reveal }: { cluster: Cluster; reveal: RevealSecret },
-  of: readonly FeatureFiles[] = featureFiles(),
+  fileSets: readonly FeatureFiles[] = featureFiles(),
 ): Promise<ReadonlyMap<string, Secret>> {
   const secrets = new Map<string, Secret>()
-  for (const file of of.flatMap((files) => files.list(cluster)))
+  for (const file of fileSets.flatMap((files) => files.list(cluster)))
     if (file.kind === 'secret') secrets.set(file.path, await reveal(file.source))
   return secrets
 }
@@ -41,11 +42,11 @@ export async function readSecrets(
  */
 export async function withReadableSecrets(
   session: Session,
-  of: readonly FeatureFiles[],
+  fileSets: readonly FeatureFiles[],
   { areOptional }: { areOptional: boolean },
 ): Promise<FeatureFiles[]> {
   const readable: FeatureFiles[] = []
-  for (const files of of) {
+  for (const files of fileSets) {
     try {
       // Do not ask during an operation: it may have stopped the old cluster already, so waiting would extend the
       // downtime.
@@ -64,7 +65,10 @@ export async function withReadableSecrets(
   return readable
 }
 
-/** Moves the steps that install the files of features behind all stages, where their failure is a warning. */
+/**
+ * Moves the steps that install the files of features, such as backups, to the `optional` part of their stage. The
+ * engine runs that part after the last stage, and only warns if it fails.
+ */
 export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
   return stages.map((stage) => {
     const installed = inputsOf([stage]).secretsOf
@@ -77,6 +81,7 @@ export function withOptionalFiles(stages: readonly EtcdStage[]): EtcdStage[] {
 }
 
 async function hasMemberDown(session: Session): Promise<boolean> {
-  const hosts = reachedHosts(await observeHosts(session)).map(([, on]) => on)
-  return hosts.some(({ formed }) => formed !== undefined) && !hosts.every((on) => isHealthy(on))
+  // Only a cluster that was bootstrapped, as the marker `formed` shows, can have a member that is down.
+  const hosts = reachedHosts(await observeHosts(session)).map(([, hostState]) => hostState)
+  return hosts.some(({ formed }) => formed !== undefined) && !hosts.every((hostState) => isHealthy(hostState))
 }

@@ -8,10 +8,15 @@ import type { Session } from '../session.ts'
 import type { ClusterProvider } from './etcd-provider.ts'
 
 /**
- * Checks the clients between restarts, once these stages have announced that they can cut clients off. The engine
- * prepares before each wave, and reads the hosts again for its quorum check if that has taken time.
+ * Wraps the provider, so that a rolling restart pauses if a restarted member rejects a client. The check begins once
+ * the run has announced a disruption with `watchClients`. It runs in `prepare`, which the engine calls before each
+ * wave. If the check takes long, the engine reads the hosts again for its quorum check.
  */
-export function stoppingAtHarm(provider: ClusterProvider, session: Session, isOperation: boolean): ClusterProvider {
+export function pausingAtRejectedClients(
+  provider: ClusterProvider,
+  session: Session,
+  isOperation: boolean,
+): ClusterProvider {
   let step: WatchedStep | undefined = session.watched.at(-1)
   let check: ReturnType<typeof watchRestarts> | undefined
   const prepare: ClusterProvider['prepare'] = async (observed, preparation) => {
@@ -19,6 +24,7 @@ export function stoppingAtHarm(provider: ClusterProvider, session: Session, isOp
     const latest = session.watched.at(-1)
     if (desired === undefined || latest === undefined || desired.restartTogether) return desired
     const members = runningMembers(desired, observed)
+    // Start a new check whenever the run has announced another step.
     if (latest !== step) [step, check] = [latest, watchRestarts(latest, members, { isOperation, on: session.on })]
     await check?.(members)
     return desired

@@ -13,15 +13,20 @@ import { memberState } from '../scripts/startup-failure.ts'
 /** Sets root's current password after a restore, as the snapshot has an earlier one, which may be forgotten. */
 export const resetRootPassword: EtcdStep = {
   name: 'password of root',
+  // Begin only after all earlier changes have succeeded on all hosts.
   barrier: true,
   next: ({ cluster, throwawayRoot }, observed) => {
+    // Root's password is part of the replicated data, so it is reset through one member.
     const node = withOtherPassword(cluster, observed)
     if (throwawayRoot === undefined || node === undefined) return []
     return [passwordReset(cluster, node, throwawayRoot, 'the restored data has another one')]
   },
 }
 
-/** Gives root the password that the host keeps. The member restarts twice. */
+/**
+ * Sets the password of etcd's root user to the one that is stored on the host. The member restarts twice.
+ * `throwawayRoot` is a temporary certificate with which the script logs in as root without the old password.
+ */
 export function passwordReset(cluster: Cluster, node: Node, throwawayRoot: ThrowawayRoot, why: string): EtcdChange {
   const { user, group } = cluster.service
   const { password } = loginLayoutOf(cluster)
@@ -53,8 +58,8 @@ export function passwordReset(cluster: Cluster, node: Node, throwawayRoot: Throw
         "if root was created with --no-password, it needs a certificate: tls: { mode: 'mutual' }",
       ],
     }),
-    after: ({ etcd, files: kept }) => ({
-      etcd: etcd && { ...etcd, login: { kind: 'accepted', sha256: kept.get(password)?.sha256 ?? '' } },
+    after: ({ etcd, files: hostFiles }) => ({
+      etcd: etcd && { ...etcd, login: { kind: 'accepted', sha256: hostFiles.get(password)?.sha256 ?? '' } },
     }),
   })
 }

@@ -5,52 +5,79 @@ import { bytesContent, differing, putFiles, textFile, type DesiredFile } from '#
 import type { DesiredState, EtcdChange, EtcdStep } from '#desired/state.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import { isUntouched } from '#observe/foreign/as-found.ts'
-import { acceptedPassword, isOpen, takesCertificateLogin } from '#observe/login.ts'
+import { isUnconverted } from '#observe/foreign/as-found.ts'
+import { acceptedPassword, needsNoPassword, takesCertificateLogin } from '#observe/login.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { hostChange, without, type HostChange } from '../host-change.ts'
 
-/** Installs the password of root and the program that logs in with it. Removes both once no member needs them. */
+/**
+ * With authentication, scripts on a host log in as etcd's user root: by certificate if possible, otherwise by password.
+ * This step installs that password and the program that logs in with it, and removes both once no member needs them.
+ */
 export const rootLogin: EtcdStep = {
   name: 'login of root',
   next: (desired, observed) =>
-    reachedHosts(observed).flatMap(([host, on]) =>
-      desired.members.has(host) && !isUntouched(desired.cluster, on) ? loginChanges(desired, observed, host, on) : [],
+    reachedHosts(observed).flatMap(([host, hostState]) =>
+      desired.members.has(host) && !isUnconverted(desired.cluster, hostState)
+        ? loginChanges(desired, observed, host, hostState)
+        : [],
     ),
 }
 
-function loginChanges(desired: DesiredState, observed: ObservedState, host: NodeName, on: ReachedHost): EtcdChange[] {
+function loginChanges(
+  desired: DesiredState,
+  observed: ObservedState,
+  host: NodeName,
+  hostState: ReachedHost,
+): EtcdChange[] {
   const { cluster } = desired
   if (!needsPassword(cluster)) {
-    const removal = loginRemoval(cluster, on)
-    return removal !== undefined && isOpen(observed) ? [hostChange(host, removal)] : []
+    const removal = loginRemoval(cluster, hostState)
+    // The inventory needs no password any more, but it stays until the running members need none either.
+    return removal !== undefined && needsNoPassword(observed) ? [hostChange(host, removal)] : []
   }
-  const at = loginLayoutOf(cluster)
-  const program = textFile(at.program, loginProgram(cluster), { mode: 0o700, ...root })
-  const desiredPassword = passwordFile(desired, observed, on)
-  const files = differing(on, [{ ...program, shows: 'binary' }, ...desiredPassword])
+  const layout = loginLayoutOf(cluster)
+  const program = textFile(layout.program, loginProgram(cluster), { mode: 0o700, ...root })
+  const desiredPassword = passwordFile(desired, observed, hostState)
+  // `shows: 'binary'` keeps the program's text out of the printed diff.
+  const files = differing(hostState, [{ ...program, shows: 'binary' }, ...desiredPassword])
   if (files.length === 0) return []
-  const password = files.find(({ path }) => path === at.password)
-  const isReplaced = password !== undefined && password.content.sha256 !== on.files.get(at.password)?.sha256
-  const script = { text: install, args: [at.dir, ...(isReplaced ? [at.password, at.previous] : [])], files }
-  const installing = { ...putFiles(observed, host, 'install the login of root', files), script }
+  const changedPassword = files.find(({ path }) => path === layout.password)
+  const isReplaced =
+    changedPassword !== undefined && changedPassword.content.sha256 !== hostState.files.get(layout.password)?.sha256
+  // Keep a replaced password in the file `previous`, because root still has that password in older backups.
+  const script = { text: install, args: [layout.dir, ...(isReplaced ? [layout.password, layout.previous] : [])], files }
+  const installChange = { ...putFiles(observed, host, 'install the login of root', files), script }
   const node = desired.members.get(host)?.node
-  // The program is installed last, so without it the password may not be set yet.
-  if (node === undefined || on.files.has(at.program) || !takesCertificateLogin(on) || !isOpen(observed))
-    return [installing]
-  const setting = {
+  // When a cluster changes from the login by certificate to the login by password, the password must be set in etcd
+  // while the certificate still logs in. In all other cases, installing the files is enough. The program is installed
+  // last, so a host that has it is past that point.
+  if (
+    node === undefined ||
+    hostState.files.has(layout.program) ||
+    !takesCertificateLogin(hostState) ||
+    !needsNoPassword(observed)
+  )
+    return [installChange]
+  const setPasswordChange = {
     ...putFiles(observed, host, 'set the password of root', desiredPassword),
     why: 'the certificate will no longer be a login',
-    script: { text: setPassword, args: [at.dir, at.password, ...memberAccess(cluster, node)], files: desiredPassword },
+    script: {
+      text: setPassword,
+      args: [layout.dir, layout.password, ...memberAccess(cluster, node)],
+      files: desiredPassword,
+    },
   }
+  // `setPasswordChange` installs the password, so the second change must not keep that file as the previous one.
   return desiredPassword.length === 0
-    ? [installing]
-    : [setting, { ...installing, script: { ...script, args: [at.dir] } }]
+    ? [installChange]
+    : [setPasswordChange, { ...installChange, script: { ...script, args: [layout.dir] } }]
 }
 
-export function loginRemoval(cluster: Cluster, on: ReachedHost): HostChange | undefined {
+/** Returns the change that removes root's password and the login program from a host, if it has them. */
+export function loginRemoval(cluster: Cluster, hostState: ReachedHost): HostChange | undefined {
   const { dir, program, password } = loginLayoutOf(cluster)
-  if (!on.files.has(program)) return undefined
+  if (!hostState.files.has(program) && !hostState.files.has(password)) return undefined
   return {
     what: 'remove the password of root',
     why: 'the host no longer needs it',
@@ -59,22 +86,26 @@ export function loginRemoval(cluster: Cluster, on: ReachedHost): HostChange | un
       args: [dir, password, program],
     },
     timeoutMs: 30_000,
-    after: (now) => ({ files: without(now, [program, password]) }),
+    after: (current) => ({ files: without(current, [program, password]) }),
   }
 }
 
 const root = { owner: 'root', group: 'root' }
 
-/** While no member answers, the host's password may be the only one that works, so it stays. */
+/**
+ * Returns the password file to install, if any. An existing file is replaced only if etcd accepts the new password, or
+ * needs none: while no member answers, the host's password may be the only one that works.
+ */
 function passwordFile(
   { cluster, rootPassword }: DesiredState,
   observed: ObservedState,
-  on: ReachedHost,
+  hostState: ReachedHost,
 ): DesiredFile[] {
   if (rootPassword === undefined) return []
   const path = loginLayoutOf(cluster).password
   const content = bytesContent(rootPassword.reveal())
-  const mayInstall = !on.files.has(path) || acceptedPassword(observed) === content.sha256 || isOpen(observed)
+  const mayInstall =
+    !hostState.files.has(path) || acceptedPassword(observed) === content.sha256 || needsNoPassword(observed)
   return mayInstall ? [{ path, mode: 0o600, ...root, shows: 'secret', content }] : []
 }
 

@@ -1,15 +1,16 @@
 import type { ErrorFacts } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { diagnose, type Diagnosis } from '#deployed/service/diagnosis.ts'
+import { diagnoseFailedStart, type Diagnosis } from '#deployed/service/diagnosis.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
-import { addressOf } from '#observe/network/peer-connections.ts'
+import { kernelAddressText } from '#observe/network/peer-connections.ts'
 import { journalExcerpt } from './journal-excerpt.ts'
 
 /**
- * Converts the output of report.sh into an error. `hadQuorum` is the state before the change. `isNew`: the member is
- * being added.
+ * Returns a function that explains a failed start or restart of a member from the output of report.sh, in which lines
+ * that begin with `#@` mark sections and facts. `hadQuorum` is the state before the change. `isNew` means that the
+ * member is being added.
  */
 export function memberFailure(
   { service, nodes }: Pick<Cluster, 'service' | 'nodes'>,
@@ -18,18 +19,21 @@ export function memberFailure(
   hadQuorum: boolean,
   { isNew = false } = {},
 ) {
-  // Members that start together may have gained a quorum since, and one of two voters takes the quorum with it.
+  // Whether the diagnosis may advise `member replace`, which needs a quorum of the other members. It is undefined
+  // (unknown) if there was no quorum before the change, as members that start together may have gained one since. It is
+  // also undefined for an existing member of a cluster of two, whose failure loses the quorum.
   const canBeReplaced = hadQuorum && (isNew || nodes.length > 2) ? true : undefined
-  const patience = `${Math.round(timeouts.startMs / 1000)} s`
+  const timeoutText = `${Math.round(timeouts.startMs / 1000)} s`
   return ({ stdout, stderr, code }: { stdout: string; stderr: string; code: number }): ErrorFacts => {
     const report = section(stdout, 'report')
     const journal = section(stdout, 'journal')
     const rolledBack = /^#@ rolled-back (healthy|unhealthy|not)$/m.exec(stdout)?.[1]
+    // Without a report, the script has failed for another reason than the member's start.
     if (report === '') return scriptFailure(host, tried, { code, stderr })
     if (/^#@ still-loads$/m.test(stdout))
       return {
         code: 'still-loading',
-        message: `the member still loads its data after ${patience}, and keeps running`,
+        message: `the member still loads its data after ${timeoutText}, and keeps running`,
         host,
         tried,
         next: [
@@ -38,31 +42,32 @@ export function memberFailure(
         ],
       }
     const causeIn = (log: string): Diagnosis | undefined =>
-      diagnose(withoutClients(log), { name: host, canBeReplaced, isNew })
-    const found = causeIn(`${journal}\n${report}`)
+      diagnoseFailedStart(withoutClients(log), { name: host, canBeReplaced, isNew })
+    const diagnosis = causeIn(`${journal}\n${report}`)
     const hasCrashed = /^ActiveState=(failed|inactive)$/m.test(report) || /^NRestarts=[1-9]/m.test(report)
-    const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${patience}`
-    const peers = unreachedPeers(host, stdout)
+    const symptom = hasCrashed ? 'its process ended' : `it was not healthy after ${timeoutText}`
+    const unreached = unreachedPeers(host, stdout)
     return {
-      code: peers === undefined ? (found?.code ?? 'start-failed') : 'member-cannot-dial',
+      code: unreached === undefined ? (diagnosis?.code ?? 'start-failed') : 'member-cannot-dial',
       message:
-        peers === undefined
-          ? `the member did not become healthy: ${found?.reason ?? symptom}`
-          : `the member is healthy, but cannot connect to ${peers.names}: ${peers.why?.reason ?? found?.reason ?? 'its connections to them fail'}`,
+        unreached === undefined
+          ? `the member did not become healthy: ${diagnosis?.reason ?? symptom}`
+          : `the member is healthy, but cannot connect to ${unreached.names}: ${unreached.why?.reason ?? diagnosis?.reason ?? 'its connections to them fail'}`,
       host,
       tried,
       answered: journalExcerpt(
         journal,
         report,
-        (line) => found !== undefined && causeIn(line)?.reason === found.reason,
+        (line) => diagnosis !== undefined && causeIn(line)?.reason === diagnosis.reason,
       ),
       next: [
-        ...[peers?.why ?? found].flatMap((why) => why?.next ?? []),
-        // While the others have quorum, a restart costs nothing, and the member may only need a new start.
-        ...(hasCrashed || peers !== undefined || rolledBack !== undefined || !hadQuorum || isNew
+        ...[unreached?.why ?? diagnosis].flatMap((why) => why?.next ?? []),
+        // Suggest a restart only for an existing member that runs but hangs, while the others have quorum: it then
+        // costs nothing, and may be all that the member needs.
+        ...(hasCrashed || unreached !== undefined || rolledBack !== undefined || !hadQuorum || isNew
           ? []
           : [`or restart it: ${suggest`restart --on ${host}`}`]),
-        ...(isNew && hadQuorum ? [startOver(host)] : []),
+        ...(isNew && hadQuorum ? [startOverAdvice(host)] : []),
         ...[afterRollback[rolledBack ?? ''] ?? []].flat(),
         `more: journalctl -u ${service.name} on ${host}`,
       ],
@@ -70,11 +75,15 @@ export function memberFailure(
   }
 }
 
-/** A repeated command would start the new member with the same data, and `restart` refuses a member that is joining. */
-function startOver(host: NodeName): string {
+/**
+ * The advice for a new member that has failed. Repeating the command would start it with the same data, and `restart`
+ * refuses a member that is joining.
+ */
+function startOverAdvice(host: NodeName): string {
   return `to begin again with new data: ${suggest`member remove ${host}`}, enter the node in the inventory again, and run ${suggest`member add ${host}`}`
 }
 
+/** The text for each outcome of the script's attempt to start the member with its previous files. */
 const afterRollback: Partial<Record<string, string>> = {
   healthy: 'it was rolled back to its previous files and is healthy again; no other member was changed',
   unhealthy: 'it was rolled back to its previous files, but is not healthy; check its journal first',
@@ -84,7 +93,7 @@ const afterRollback: Partial<Record<string, string>> = {
 /** Reads the peers to which a member cannot connect from the output of reach-peers.sh. */
 function unreachedPeers(host: NodeName, stdout: string): { names: string; why: Diagnosis | undefined } | undefined {
   const names = /^#@ unreached (.+)$/m.exec(stdout)?.[1]?.replaceAll(' ', ', ')
-  const address = addressOf(/^#@ dials-from (\S+)$/m.exec(stdout)?.[1] ?? '')
+  const address = kernelAddressText(/^#@ dials-from (\S+)$/m.exec(stdout)?.[1] ?? '')
   if (names === undefined) return undefined
   const why = {
     reason: `it connects from ${address}, which is not in its certificate`,
@@ -95,7 +104,7 @@ function unreachedPeers(host: NodeName, stdout: string): { names: string; why: D
 
 /** Extracts the state for the live view from a line such as `state waiting for peers`. */
 export function memberState(line: string): string | undefined {
-  return line.startsWith('state ') ? line.slice(6) : undefined
+  return line.startsWith('state ') ? line.slice('state '.length) : undefined
 }
 
 function section(stdout: string, name: string): string {

@@ -1,20 +1,23 @@
 import type { Since } from '../time-left.ts'
 
-/** The content of the live view: one stage, or the events outside of stages. */
+/** The content of the live view: the progress of one stage (a main part of a run), or the events outside of stages. */
 export interface Block {
   /** Not set outside of stages. */
   stage?: string
   outcome: 'running' | 'reached' | 'failed' | 'paused'
   startedAtMs: number
   endedAtMs?: number
-  lines: Line[]
+  lines: TaskLine[]
   remarks: Remark[]
   /** The hosts that the view has shown as not reached, also in earlier blocks. */
   lost: Set<string>
 }
 
-/** A part of the run: an observation, a task on the controller, or a wave of changes with a row for each host. */
-export interface Line extends Span {
+/**
+ * One step: reading the hosts (`observation`), a `task` on this machine, or a batch of changes (`wave`), with a row for
+ * each host.
+ */
+export interface TaskLine extends Span {
   kind: 'observation' | 'task' | 'wave'
   id: string
   title: string
@@ -22,23 +25,28 @@ export interface Line extends Span {
   /** `partial`: some hosts were not reached. They may be known to be dead; otherwise an error follows. */
   outcome: 'running' | 'done' | 'partial' | 'failed'
   rows: Row[]
-  progress?: Progress
+  progress?: TaskProgress
 }
 
+/** One host's part of a batch of changes. */
 export interface Row extends Span {
   host: string
   outcome: 'waiting' | 'running' | 'done' | 'failed'
   changes: { id: string; what: string; outcome: 'waiting' | 'running' | 'done' | 'failed' }[]
-  progress?: Progress
+  progress?: TaskProgress
   error?: string
 }
 
-export interface Progress extends Since {
+/**
+ * A short text (`state`), or the bytes that are `done` of a `total`. `Since` is the start for the estimate of the time.
+ */
+export interface TaskProgress extends Since {
   state?: string
   done?: number
   total?: number
 }
 
+/** A message below the steps, with its lines of advice (`next`). */
 export interface Remark {
   kind: 'warning' | 'note' | 'pause'
   text: string

@@ -1,31 +1,25 @@
-import { DefaultRenderer, Listr, ListrLogger, ProcessOutput } from 'listr2'
+import { DefaultRenderer, ListrEventManager, ListrLogger, ProcessOutput } from 'listr2'
 
 import { widthOf } from '../text.ts'
 
 export interface Live {
   /** Removes the live view, so that other output can be written to the terminal. */
-  stop(): Promise<void>
+  stop(): void
 }
 
 /**
  * Shows the lines of `draw()` and redraws them regularly in the same place. Meanwhile, listr2 controls the cursor, the
  * redrawing, and all other output to the two streams.
  */
-export function startLive(stream: NodeJS.WriteStream, other: NodeJS.WriteStream, draw: () => string[]): Live {
+export async function startLive(
+  stream: NodeJS.WriteStream,
+  other: NodeJS.WriteStream,
+  draw: () => string[],
+): Promise<Live> {
   let drawn: string[] = []
-  let endNow = () => {}
-  let free = () => {}
-  const stopped = new Promise<void>((resolve) => (free = resolve))
 
+  // Not listr2's own rows: on a low terminal they hide the running hosts, and they have no column for the remaining time.
   class Picture extends DefaultRenderer {
-    // listr2 checks whether stdout is a terminal, but the live view is on stderr.
-    static override nonTTY = true
-
-    override async render(): Promise<void> {
-      await super.render()
-      endNow = () => this.end()
-    }
-
     override create(): string {
       drawn = draw()
       return drawn.join('\n')
@@ -34,25 +28,20 @@ export function startLive(stream: NodeJS.WriteStream, other: NodeJS.WriteStream,
 
   // If stdout is not a terminal, it contains data, which listr2 must not delay.
   const output = new ProcessOutput(stream, other.isTTY ? other : stream, { leaveEmptyLine: false })
-  const running = new Listr([{ task: () => stopped }], {
-    renderer: Picture,
-    rendererOptions: { clearOutput: true, logger: new ListrLogger({ processOutput: output }) },
-    registerSignalListeners: false,
-  }).run()
+  const logger = new ListrLogger({ processOutput: output })
+  const picture = new Picture([], { clearOutput: true, logger }, new ListrEventManager())
+  await picture.render()
 
-  // Restore the cursor also after `process.exit` and uncaught exceptions.
-  const onExit = () => endNow()
   const onResize = () => output.stream.stdout.write(roomAfterReflow(drawn, stream.columns))
-  process.once('exit', onExit)
-  stream.on('resize', onResize)
-  return {
-    async stop() {
-      free()
-      await running
-      process.off('exit', onExit)
-      stream.off('resize', onResize)
-    },
+  function stop(): void {
+    process.off('exit', stop)
+    stream.off('resize', onResize)
+    picture.end()
   }
+  // Restore the cursor also after `process.exit` and uncaught exceptions.
+  process.once('exit', stop)
+  stream.on('resize', onResize)
+  return { stop }
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { RunEvent } from '#engine/events.ts'
 import type { Colors } from '../colors.ts'
 import { diffLines, diffPrinter } from '../diff.ts'
-import { asksForChanges, showsDiffs } from '../phrases.ts'
+import { endsWithSummary, showsDiffs } from '../phrases.ts'
 import type { Renderer } from '../renderer.ts'
 import { summaryLines } from '../summary.ts'
 import { clean, cleanLine } from '../text.ts'
@@ -19,42 +19,50 @@ export interface Terminal {
   colors: Colors
 }
 
-/** A live view of the current stage. Finished stages remain above it in one or two lines. */
+/**
+ * Shows the events of a run on a terminal. A run consists of stages. The current one is shown in a live view, which is
+ * redrawn from the events that `block` has collected. A finished stage is printed above it for good, in one or two
+ * lines.
+ */
 export function terminalRenderer({ stream, other, colors }: Terminal): Renderer {
   let block = newBlock(Date.now())
   let live: Live | undefined
   let command = ''
-  let isOver = false
-  const printDiffs = diffPrinter(colors, 60)
+  let hasRunEnded = false
+  const printDiffs = diffPrinter(colors, maxDiffLines)
   // Output and questions use the terminal one after the other, in the order of their events.
-  let turn: Promise<unknown> = Promise.resolve()
+  let queue: Promise<unknown> = Promise.resolve()
 
-  function picture(of: Block, isLast: boolean): string[] {
-    return view(of, { columns: stream.columns, rows: stream.rows, nowMs: Date.now(), colors, isLast })
+  /** `isLast` is true for the final form of a block, which is printed for good. */
+  function render(shownBlock: Block, isLast: boolean): string[] {
+    return view(shownBlock, { columns: stream.columns, rows: stream.rows, nowMs: Date.now(), colors, isLast })
   }
 
-  function inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = turn.then(async () => {
-      await live?.stop()
+  /** Waits for earlier output, hides the live view during `work`, and shows it again. */
+  function withoutLiveView<T>(work: () => Promise<T>): Promise<T> {
+    const result = queue.then(async () => {
+      live?.stop()
       live = undefined
       const done = await work()
-      if (!isOver) live = startLive(stream, other, () => picture(block, false))
+      if (!hasRunEnded) live = await startLive(stream, other, () => render(block, false))
       return done
     })
-    turn = result.catch(() => {})
+    queue = result.catch(() => {})
     return result
   }
 
   /** Prints lines permanently above the live view. */
   function print(lines: string[]): void {
     if (lines.length === 0) return
-    void inTurn(() => Promise.resolve(stream.write(`${lines.join('\n')}\n`)))
+    void withoutLiveView(() => Promise.resolve(stream.write(`${lines.join('\n')}\n`)))
   }
 
+  /** Prints the current block for good, and continues with `next`. */
   function finishBlock(next: Block): void {
     const finished = block
+    // `lost` has the unreachable hosts that were shown already. Carry it over, so that they are not shown again.
     block = { ...next, lost: finished.lost }
-    if (!isEmpty(finished)) print(picture(finished, true))
+    if (!isEmpty(finished)) print(render(finished, true))
   }
 
   function onEvent(event: RunEvent): void {
@@ -62,16 +70,16 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
     switch (event.type) {
       case 'run-begin':
         command = event.command
-        return print(asksForChanges(command) ? [heading(event, colors), ''] : [])
+        return print(endsWithSummary(command) ? [heading(event, colors), ''] : [])
       case 'stage-begin':
         return finishBlock(newBlock(nowMs, event.stage))
       case 'stage-end':
         updateBlock(block, event, nowMs)
         return finishBlock(newBlock(nowMs))
       case 'run-end':
-        isOver = true
+        hasRunEnded = true
         finishBlock(newBlock(nowMs))
-        return print(asksForChanges(command) ? ['', ...summaryLines(event.exitCode, event.summary, colors)] : [])
+        return print(endsWithSummary(command) ? ['', ...summaryLines(event.exitCode, event.summary, colors)] : [])
       case 'change-begin':
         updateBlock(block, event, nowMs)
         if (event.diff === undefined || !showsDiffs(command)) return
@@ -79,7 +87,7 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
       case 'note':
         if (event.lines !== undefined) return print([cleanLine(event.message), ...event.lines.map(clean), ''])
         if (event.diff === undefined) return updateBlock(block, event, nowMs)
-        return print([cleanLine(event.message), ...diffLines(event.diff, colors, 60), ''])
+        return print([cleanLine(event.message), ...diffLines(event.diff, colors, maxDiffLines), ''])
       default:
         updateBlock(block, event, nowMs)
     }
@@ -88,17 +96,20 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
   return {
     emit: onEvent,
     aside(work) {
-      // A question hides the live view, but its answer may depend on the results there.
-      print(picture(takeFinished(block), true))
-      return inTurn(work)
+      // `work` asks the user a question, which hides the live view. The answer may depend on the results in that view,
+      // so print them first.
+      print(render(takeFinished(block), true))
+      return withoutLiveView(work)
     },
     async close() {
-      isOver = true
+      hasRunEnded = true
       finishBlock(newBlock(Date.now()))
-      await inTurn(() => Promise.resolve())
+      await withoutLiveView(() => Promise.resolve())
     },
   }
 }
+
+const maxDiffLines = 60
 
 function heading(event: Extract<RunEvent, { type: 'run-begin' }>, colors: Colors): string {
   const facts = [event.cluster, `etcd ${event.version}`, countText(event.nodes.length, 'host')]

@@ -1,55 +1,64 @@
 import type { Colors } from '../colors.ts'
-import { cleanLine, cut, pad, widthOf } from '../text.ts'
-import type { Block, Line, Row } from './block.ts'
+import { cleanLine, truncate, pad, widthOf } from '../text.ts'
+import type { Block, TaskLine, Row } from './block.ts'
 
-export interface Piece {
+/** A part of a line in the live view, with its colour. The style `bar` marks a progress bar. */
+export interface RowPiece {
   text: string
   style?: keyof Colors | 'bar'
 }
 
-export interface Screen {
+export interface ScreenContext {
   columns: number
   rows: number
   nowMs: number
   colors: Colors
-  /** The block is final: finished waves are shown in one line, and running steps are marked as interrupted. */
+  /**
+   * True if the lines are printed for good, and not redrawn. Finished batches of changes are then shown in one line,
+   * and whatever still runs is marked as interrupted.
+   */
   isLast: boolean
 }
 
-export interface Draw extends Screen {
+/** The context for drawing a line. `width` is the number of columns that it may use. */
+export interface Draw extends ScreenContext {
   width: number
 }
 
 /** Formats one line: a mark, a name and other pieces, with `right` at the right edge. */
-export function row(indent: number, pieces: Piece[], right: Piece | undefined, draw: Draw): string {
-  const [first, second, ...rest] = pieces.filter(({ text }) => text !== '')
-  const lead: Piece[] = [{ text: '  '.repeat(indent) }]
-  if (first !== undefined) lead.push(first)
-  if (second !== undefined) lead.push({ text: ' ' }, second)
-  const whole = [...lead, ...spaced(rest)]
+export function row(indent: number, pieces: RowPiece[], right: RowPiece | undefined, draw: Draw): string {
+  const [markPiece, namePiece, ...rest] = pieces.filter(({ text }) => text !== '')
+  const lead: RowPiece[] = [{ text: '  '.repeat(indent) }]
+  if (markPiece !== undefined) lead.push(markPiece)
+  if (namePiece !== undefined) lead.push({ text: ' ' }, namePiece)
+  const allPieces = [...lead, ...spaced(rest)]
   // If the progress bar does not fit completely, omit it and leave its space to the text.
-  const fits = widthOfAll(whole) + (right === undefined ? 0 : widthOf(right.text) + 2) <= draw.width
-  const shown = fits ? whole : [...lead, ...spaced(rest.filter(({ style }) => style !== 'bar'))]
+  const fits = widthOfAll(allPieces) + (right === undefined ? 0 : widthOf(right.text) + gapWidth) <= draw.width
+  const shown = fits ? allPieces : [...lead, ...spaced(rest.filter(({ style }) => style !== 'bar'))]
   return fitRow(shown, right, draw.width, draw.colors)
 }
 
-function spaced(pieces: readonly Piece[]): Piece[] {
+function spaced(pieces: readonly RowPiece[]): RowPiece[] {
   return pieces.flatMap((each) => [{ text: '  ' }, each])
 }
 
-function widthOfAll(pieces: readonly Piece[]): number {
+function widthOfAll(pieces: readonly RowPiece[]): number {
   return pieces.reduce((sum, { text }) => sum + widthOf(text), 0)
 }
 
 /** Makes a piece of text that may come from a host, without control characters. */
-export function piece(text: string, style?: keyof Colors): Piece {
+export function piece(text: string, style?: keyof Colors): RowPiece {
   const harmless = cleanLine(text)
   return style === undefined ? { text: harmless } : { text: harmless, style }
 }
 
+/** The least space before the piece at the right edge. */
+const gapWidth = 2
+const spinnerFrameMs = 100
 const spinner = ['⠋', '⠙', '⠹', '⠸', '⠼', '⠴', '⠦', '⠧', '⠇', '⠏']
 
-export function mark(outcome: Block['outcome'] | Line['outcome'] | Row['outcome'], draw: Draw): Piece {
+/** Returns the symbol at the start of a line: a tick, a cross, a spinner and so on. */
+export function mark(outcome: Block['outcome'] | TaskLine['outcome'] | Row['outcome'], draw: Draw): RowPiece {
   switch (outcome) {
     case 'reached':
     case 'done':
@@ -64,32 +73,32 @@ export function mark(outcome: Block['outcome'] | Line['outcome'] | Row['outcome'
       return { text: '·', style: 'dim' }
     case 'running':
       if (draw.isLast) return { text: '◼', style: 'yellow' }
-      return { text: spinner[Math.floor(draw.nowMs / 100) % spinner.length] ?? '', style: 'cyan' }
+      return { text: spinner[Math.floor(draw.nowMs / spinnerFrameMs) % spinner.length] ?? '', style: 'cyan' }
   }
 }
 
 /** The columns that a label needs to be distinguishable from others. */
-const leastLabel = 20
+const minLabelWidth = 20
 
 /**
  * Fits a line into `width`: `right` is at the right edge, and the pieces before it are cut at the end if necessary. If
  * too little of them would remain, omits `right`.
  */
-function fitRow(pieces: readonly Piece[], right: Piece | undefined, width: number, colors: Colors): string {
+function fitRow(pieces: readonly RowPiece[], right: RowPiece | undefined, width: number, colors: Colors): string {
   const rightWidth = right === undefined ? 0 : widthOf(right.text)
-  const label = Math.min(widthOfAll(pieces), leastLabel)
-  const showsRight = right !== undefined && label + rightWidth + 2 <= width
-  const room = showsRight ? width - rightWidth - 2 : width
+  const minLeftWidth = Math.min(widthOfAll(pieces), minLabelWidth)
+  const showsRight = right !== undefined && minLeftWidth + rightWidth + gapWidth <= width
+  const room = showsRight ? width - rightWidth - gapWidth : width
   const { text, used } = fitPieces(pieces, room, colors)
   if (!showsRight) return text
-  return `${text}${pad('', room + 2 - used)}${styled(right, colors)}`
+  return `${text}${pad('', room + gapWidth - used)}${styled(right, colors)}`
 }
 
-function fitPieces(pieces: readonly Piece[], room: number, colors: Colors): { text: string; used: number } {
+function fitPieces(pieces: readonly RowPiece[], room: number, colors: Colors): { text: string; used: number } {
   let text = ''
   let used = 0
   for (const piece of pieces) {
-    const fitting = { ...piece, text: cut(piece.text, room - used) }
+    const fitting = { ...piece, text: truncate(piece.text, room - used) }
     text += styled(fitting, colors)
     used += widthOf(fitting.text)
     if (fitting.text !== piece.text) break
@@ -97,8 +106,8 @@ function fitPieces(pieces: readonly Piece[], room: number, colors: Colors): { te
   return { text, used }
 }
 
-function styled({ text, style }: Piece, colors: Colors): string {
+function styled({ text, style }: RowPiece, colors: Colors): string {
   if (style === undefined) return text
   if (style !== 'bar') return colors[style](text)
-  return text.replace(/━+/, (done) => colors.cyan(done)).replace(/─+/, (left) => colors.dim(left))
+  return text.replace(/━+/, (done) => colors.cyan(done)).replace(/─+/, (remaining) => colors.dim(remaining))
 }

@@ -1,9 +1,13 @@
 import type { RunEvent } from '#engine/events.ts'
 import { phraseOf } from '../phrases.ts'
 import { sinceOf } from '../time-left.ts'
-import type { Block, Line, Row } from './block.ts'
+import type { Block, TaskLine, Row } from './block.ts'
 
-/** Ignores the events that the live view does not show: locks, operation records and commands. */
+/**
+ * Applies an event of the run to `block`, the content of the live view. It has a line for each reading of the hosts
+ * (`observation`), each `task` on this machine, and each batch of changes (`wave`), which has a row per host. Events
+ * that the view does not show are ignored.
+ */
 export function updateBlock(block: Block, event: RunEvent, nowMs: number): void {
   switch (event.type) {
     case 'stage-end':
@@ -20,7 +24,7 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
       return
     case 'task-end': {
       const task = block.lines.findLast(({ kind, id }) => kind === 'task' && id === event.id)
-      return end(task, event.outcome, nowMs)
+      return endLine(task, event.outcome, nowMs)
     }
     case 'wave':
       if (event.changes.length > 0) block.lines.push(wave(event, nowMs))
@@ -31,8 +35,8 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
     case 'progress':
       return updateProgress(block, event, nowMs)
     case 'warning': {
-      const about = event.host === undefined ? '' : `${event.host}: `
-      block.remarks.push({ kind: 'warning', text: `${about}${event.message}`, next: event.next ?? [] })
+      const hostPrefix = event.host === undefined ? '' : `${event.host}: `
+      block.remarks.push({ kind: 'warning', text: `${hostPrefix}${event.message}`, next: event.next ?? [] })
       return
     }
     case 'note':
@@ -45,22 +49,22 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
   }
 }
 
-function line(kind: Line['kind'], id: string, title: string, nowMs: number, detail = ''): Line {
+function line(kind: TaskLine['kind'], id: string, title: string, nowMs: number, detail = ''): TaskLine {
   return { kind, id, title, detail, outcome: 'running', startedAtMs: nowMs, rows: [] }
 }
 
-function wave(event: Extract<RunEvent, { type: 'wave' }>, nowMs: number): Line {
+function wave(event: Extract<RunEvent, { type: 'wave' }>, nowMs: number): TaskLine {
   const rows = [...Map.groupBy(event.changes, ({ host }) => host)].map(([host, changes]): Row => ({
     host,
     outcome: 'waiting',
     changes: changes.map(({ id, what }) => ({ id, what, outcome: 'waiting' })),
   }))
-  const whats = [...new Set(event.changes.map(({ what }) => what))]
-  // Omit a description that is the beginning of another, as when one host gets only some of the same files.
+  const descriptions = [...new Set(event.changes.map(({ what }) => what))]
+  // Omit a description that begins another: of `push etcd` and `push etcd, etcdctl`, the title has only the second.
   const beginnings = new Set(
-    whats.flatMap((what) => [...what.matchAll(/, /g)].map(({ index }) => what.slice(0, index))),
+    descriptions.flatMap((what) => [...what.matchAll(/, /g)].map(({ index }) => what.slice(0, index))),
   )
-  const title = whats.filter((what) => !beginnings.has(what)).join(', ')
+  const title = descriptions.filter((what) => !beginnings.has(what)).join(', ')
   return { ...line('wave', `wave-${event.number}`, title, nowMs), rows }
 }
 
@@ -69,9 +73,9 @@ function updateChange(
   event: Extract<RunEvent, { type: 'change-begin' | 'change-end' }>,
   nowMs: number,
 ): void {
-  const found = findChange(block, event.id)
-  if (found === undefined) return
-  const { row, change } = found
+  const located = findChange(block, event.id)
+  if (located === undefined) return
+  const { row, change } = located
   change.outcome = event.type === 'change-begin' ? 'running' : event.outcome
   row.startedAtMs ??= nowMs
   if (event.type === 'change-begin') {
@@ -85,9 +89,9 @@ function updateChange(
   } else if (row.changes.every(({ outcome }) => outcome === 'done')) row.outcome = 'done'
   if (row.outcome === 'running') return
   row.endedAtMs = nowMs
-  const { rows } = found.line
+  const { rows } = located.line
   if (rows.every(({ endedAtMs }) => endedAtMs !== undefined))
-    end(found.line, rows.some(({ outcome }) => outcome === 'failed') ? 'failed' : 'done', nowMs)
+    endLine(located.line, rows.some(({ outcome }) => outcome === 'failed') ? 'failed' : 'done', nowMs)
 }
 
 function updateProgress(block: Block, event: Extract<RunEvent, { type: 'progress' }>, nowMs: number): void {
@@ -103,16 +107,20 @@ function updateProgress(block: Block, event: Extract<RunEvent, { type: 'progress
   }
 }
 
-/** Keeps the line only for a host that is newly lost, or if it is a successful preflight. */
+/**
+ * Ends the line of a reading of the hosts. They are read again and again, so the line is removed unless it has news: a
+ * host that is not yet shown as unreachable (`block.lost`), or a success at the very beginning of the run.
+ */
 function endObservation(block: Block, hosts: { host: string; reached: boolean }[], nowMs: number): void {
   const observation = block.lines.findLast(({ kind, outcome }) => kind === 'observation' && outcome === 'running')
   if (observation === undefined) return
-  const lost = hosts.filter(({ reached }) => !reached).map(({ host }) => host)
+  const unreached = hosts.filter(({ reached }) => !reached).map(({ host }) => host)
   const isFirst = block.stage === undefined && block.lines[0] === observation
   observation.title = 'Hosts read'
-  observation.detail = lost.length === 0 ? hosts.map(({ host }) => host).join(', ') : `not reached: ${lost.join(', ')}`
-  end(observation, lost.length === 0 ? 'done' : 'partial', nowMs)
-  const isKept = lost.length === 0 ? isFirst : lost.some((host) => !block.lost.has(host))
+  observation.detail =
+    unreached.length === 0 ? hosts.map(({ host }) => host).join(', ') : `not reached: ${unreached.join(', ')}`
+  endLine(observation, unreached.length === 0 ? 'done' : 'partial', nowMs)
+  const isKept = unreached.length === 0 ? isFirst : unreached.some((host) => !block.lost.has(host))
   for (const { host, reached } of hosts)
     if (reached) block.lost.delete(host)
     else block.lost.add(host)
@@ -128,7 +136,7 @@ function findChange(block: Block, id: string) {
   return undefined
 }
 
-function end(ended: Line | undefined, outcome: Line['outcome'], nowMs: number): void {
+function endLine(ended: TaskLine | undefined, outcome: TaskLine['outcome'], nowMs: number): void {
   if (ended === undefined) return
   ended.outcome = outcome
   ended.endedAtMs = nowMs

@@ -1,15 +1,23 @@
 import { suggestionsIn } from '#base/suggest.ts'
 import { adviceLines, pad, remarkLine, widthOf, wrap } from '../text.ts'
-import { msLeft } from '../time-left.ts'
+import { estimatedMsLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
-import type { Block, Line, Row, Remark, Progress } from './block.ts'
-import { mark, piece, row, type Draw, type Piece, type Screen } from './row.ts'
+import type { Block, TaskLine, Row, Remark, TaskProgress } from './block.ts'
+import { mark, piece, row, type Draw, type RowPiece, type ScreenContext } from './row.ts'
 
+const minWidth = 20
 const maxWidth = 96
+const minWidthForBar = 72
 
-/** Formats the block as lines of text. Pure function: the same block, screen and time lead to the same lines. */
-export function view(block: Block, screen: Screen): string[] {
-  const width = Math.max(20, Math.min(maxWidth, screen.columns - 1))
+/**
+ * Formats the progress display of a run for a terminal, one block at a time. A block covers one stage (a main part of
+ * the run), or the work between stages. Each of its `lines` is a step: a reading of the hosts, a task on this machine,
+ * or a batch of changes (`wave`) with a row per host. Remarks, such as warnings, follow below.
+ *
+ * With `screen.isLast`, the text is printed for good. Otherwise it is the live view, which is redrawn.
+ */
+export function view(block: Block, screen: ScreenContext): string[] {
+  const width = Math.max(minWidth, Math.min(maxWidth, screen.columns - 1))
   const draw: Draw = { ...screen, width }
   const body =
     block.stage === undefined
@@ -20,18 +28,19 @@ export function view(block: Block, screen: Screen): string[] {
   return screen.isLast ? all : fitHeight(all, screen.rows - 1, draw)
 }
 
-/** Successful tasks share one line, which also stands for the reading of the hosts before them. */
-function withTasksJoined(lines: readonly Line[]): readonly Line[] {
-  const done = lines.filter(({ kind, outcome }) => kind !== 'wave' && outcome === 'done')
-  const tasks = done.filter(({ kind }) => kind === 'task')
-  const [first, last] = [tasks[0], tasks.at(-1)]
+/** Joins the successful tasks into one line, and drops the successful readings of the hosts. */
+function withTasksJoined(lines: readonly TaskLine[]): readonly TaskLine[] {
+  const succeeded = lines.filter(({ kind, outcome }) => kind !== 'wave' && outcome === 'done')
+  const tasks = succeeded.filter(({ kind }) => kind === 'task')
+  const first = tasks[0]
+  const last = tasks.at(-1)
   if (first === undefined || last === undefined || first === last) return lines
   const { progress: _, ...joined } = {
     ...last,
     startedAtMs: first.startedAtMs ?? 0,
     title: tasks.map(({ title }) => title).join(', '),
   }
-  return lines.flatMap((line) => (line === last ? [joined] : done.includes(line) ? [] : [line]))
+  return lines.flatMap((line) => (line === last ? [joined] : succeeded.includes(line) ? [] : [line]))
 }
 
 function stageRows(block: Block, draw: Draw): string[] {
@@ -45,7 +54,7 @@ function stageRows(block: Block, draw: Draw): string[] {
   return [row(0, head(''), time, draw), ...block.lines.flatMap((line) => lineRows(line, 1, draw))]
 }
 
-function lineRows(line: Line, indent: number, draw: Draw): string[] {
+function lineRows(line: TaskLine, indent: number, draw: Draw): string[] {
   if (line.kind !== 'wave') {
     const pieces = [
       mark(line.outcome, draw),
@@ -58,30 +67,30 @@ function lineRows(line: Line, indent: number, draw: Draw): string[] {
   if (line.outcome === 'done')
     return [row(indent, [mark('done', draw), piece(hostsOf(line)), piece(line.title, 'dim')], timeOf(line, draw), draw)]
   const nameWidth = Math.max(...line.rows.map(({ host }) => widthOf(host)))
-  return line.rows.map((each) => hostRow(each, nameWidth, indent, draw))
+  return line.rows.map((item) => hostRow(item, nameWidth, indent, draw))
 }
 
-function hostRow(each: Row, nameWidth: number, indent: number, draw: Draw): string {
-  const name: Piece = { text: pad(piece(each.host).text, nameWidth), style: 'bold' }
-  const pieces = [mark(each.outcome, draw), name, ...hostPieces(each, draw)]
-  return row(indent, pieces, rightOf(each, draw), draw)
+function hostRow(item: Row, nameWidth: number, indent: number, draw: Draw): string {
+  const name: RowPiece = { text: pad(piece(item.host).text, nameWidth), style: 'bold' }
+  const pieces = [mark(item.outcome, draw), name, ...hostPieces(item, draw)]
+  return row(indent, pieces, rightOf(item, draw), draw)
 }
 
-function hostPieces(each: Row, draw: Draw): Piece[] {
-  const running = each.changes.find(({ outcome }) => outcome === 'running')
-  const failed = each.changes.find(({ outcome }) => outcome === 'failed')
-  if (failed !== undefined) return [piece(failed.what), piece(each.error ?? 'failed', 'red')]
-  if (running !== undefined) return [piece(running.what), ...progressPieces(each, draw)]
-  const whats = piece(each.changes.map(({ what }) => what).join(', '), 'dim')
-  return each.outcome === 'done' ? [whats, ...statePieces(each.progress)] : [whats]
+function hostPieces(item: Row, draw: Draw): RowPiece[] {
+  const running = item.changes.find(({ outcome }) => outcome === 'running')
+  const failed = item.changes.find(({ outcome }) => outcome === 'failed')
+  if (failed !== undefined) return [piece(failed.what), piece(item.error ?? 'failed', 'red')]
+  if (running !== undefined) return [piece(running.what), ...progressPieces(item, draw)]
+  const descriptions = piece(item.changes.map(({ what }) => what).join(', '), 'dim')
+  return item.outcome === 'done' ? [descriptions, ...statePieces(item.progress)] : [descriptions]
 }
 
-function lineDetail(line: Line): string {
+function lineDetail(line: TaskLine): string {
   const parts = line.kind === 'wave' ? [hostsOf(line), line.title] : [line.title, line.detail]
   return parts.filter((part) => part !== '').join('  ')
 }
 
-function hostsOf({ rows }: Line): string {
+function hostsOf({ rows }: TaskLine): string {
   const [only, ...more] = rows
   return only !== undefined && more.length === 0 ? only.host : countText(rows.length, 'host')
 }
@@ -89,73 +98,84 @@ function hostsOf({ rows }: Line): string {
 /** Omits finished steps if the live view is higher than the screen, because it could not be redrawn. */
 function fitHeight(lines: string[], height: number, draw: Draw): string[] {
   if (lines.length <= height) return lines
-  const done = lines.map((line, index) => (line.includes('✔') ? index : -1)).filter((index) => index > 0)
-  const dropped = new Set(done.slice(0, lines.length - height + 1))
+  // The first line, the heading, always stays. One more line is dropped to make room for the note.
+  const doneIndexes = lines.map((line, index) => (line.includes('✔') ? index : -1)).filter((index) => index > 0)
+  const dropped = new Set(doneIndexes.slice(0, lines.length - height + 1))
   const kept = lines.filter((_, index) => !dropped.has(index))
   const note = dropped.size === 0 ? [] : [row(1, [piece(`… ${dropped.size} more done`, 'dim')], undefined, draw)]
   return [...kept.slice(0, 1), ...note, ...kept.slice(1)].slice(0, Math.max(1, height))
 }
 
-/** Wraps remarks instead of cutting them, as the user must read them in full. Only the live view wraps advice too. */
+/**
+ * Wraps a remark instead of cutting it, as the user must read it in full. Its advice (`next`) is wrapped only in the
+ * live view, so that commands can be pasted from the final output.
+ */
 function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
-  const signs: Record<Remark['kind'], Piece> = {
+  const signs: Record<Remark['kind'], RowPiece> = {
     warning: { text: '⚠', style: 'yellow' },
     note: { text: '·', style: 'dim' },
     pause: { text: '◼', style: 'yellow' },
   }
+  // Each level of indentation takes two columns, and so does the sign with its space.
   const room = draw.width - indent * 2 - 2
   const { kind, text, next } = widthOf(remark.text) > room ? withCommandApart(remark) : remark
   const rows = [text, ...(draw.isLast ? [] : next)]
     .flatMap((part) => wrap(remarkLine(part), room))
     .map((part, index) => {
-      // A path that is longer than a line must stay whole once it is printed for good.
-      const whole = { ...draw, width: draw.width + (draw.isLast ? Math.max(0, widthOf(part) - room) : 0) }
-      return row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, whole)
+      // In the final output, a path that is longer than a line must not be truncated.
+      const widened = { ...draw, width: draw.width + (draw.isLast ? Math.max(0, widthOf(part) - room) : 0) }
+      return row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, widened)
     })
   return [...rows, ...adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)]
 }
 
-/** A command at the end of a remark counts as advice, as a wrapped command cannot be pasted. */
+/** Moves a command from the end of the text to the advice, as a wrapped command cannot be pasted. */
 function withCommandApart(remark: Remark): Remark {
   const last = suggestionsIn(remark.text).at(-1)
   if (last === undefined || last.at === 0 || !remark.text.endsWith(last.line)) return remark
   return { ...remark, text: remark.text.slice(0, last.at).trimEnd(), next: [last.line, ...remark.next] }
 }
 
-function progressPieces({ progress, outcome }: Line | Row, draw: Draw): Piece[] {
+function progressPieces({ progress, outcome }: TaskLine | Row, draw: Draw): RowPiece[] {
   const { done, total } = progress ?? {}
   if (done === undefined || total === undefined) return statePieces(progress)
   if (outcome === 'done') return [piece(amountText(total, undefined), 'dim')]
   if (draw.isLast) return [piece(amountText(done, total), 'dim')]
-  return [...statePieces(progress), ...(draw.width >= 72 ? [barOf(done / total)] : [])]
+  return [...statePieces(progress), ...(draw.width >= minWidthForBar ? [barOf(done / total)] : [])]
 }
 
-function statePieces(progress: Progress | undefined): Piece[] {
+function statePieces(progress: TaskProgress | undefined): RowPiece[] {
   const state = progress?.state
   return state === undefined ? [] : [piece(state, state === 'healthy' ? 'green' : 'cyan')]
 }
 
-function rightOf(each: Line | Row, draw: Draw): Piece | undefined {
-  const { state, done, total, sinceMs, sinceDone } = each.progress ?? {}
-  const isRunning = !draw.isLast && each.outcome === 'running'
-  if (!isRunning || done === undefined || sinceMs === undefined || sinceDone === undefined) return timeOf(each, draw)
+/** The text at the right edge: the amount and the remaining time during a transfer, otherwise the duration. */
+function rightOf(item: TaskLine | Row, draw: Draw): RowPiece | undefined {
+  const { state, done, total, sinceMs, sinceDone } = item.progress ?? {}
+  const isRunning = !draw.isLast && item.outcome === 'running'
+  if (!isRunning || done === undefined || sinceMs === undefined || sinceDone === undefined) return timeOf(item, draw)
   if (total === undefined) return piece(amountText(done, total), 'dim')
   // After the upload, the state of the member is more useful than the number of bytes.
-  if (done >= total && state !== undefined) return timeOf(each, draw)
-  return piece(stillToGo({ done, total, sinceMs, sinceDone }, draw.nowMs), 'dim')
+  if (done >= total && state !== undefined) return timeOf(item, draw)
+  return piece(remainingText({ done, total, sinceMs, sinceDone }, draw.nowMs), 'dim')
 }
 
-type Moving = Required<Omit<Progress, 'state'>>
+type MeasuredProgress = Required<Omit<TaskProgress, 'state'>>
 
-/** Shows the remaining time, then `finishing` for the unknown time in which the host unpacks and checks the files. */
-function stillToGo(at: Moving, nowMs: number): string {
-  const left = msLeft(at, nowMs)
-  if (left !== undefined) return `${amountText(at.done, at.total)}, ${secondsText(left)} left`
-  return at.done >= at.total * 0.99 ? `${amountText(at.total, undefined)}, finishing` : amountText(at.done, at.total)
+/**
+ * The amount with the remaining time. From 99% on, `finishing` stands for the unknown time in which the host unpacks
+ * and checks the files.
+ */
+function remainingText(progress: MeasuredProgress, nowMs: number): string {
+  const remainingMs = estimatedMsLeft(progress, nowMs)
+  if (remainingMs !== undefined) return `${amountText(progress.done, progress.total)}, ${secondsText(remainingMs)} left`
+  return progress.done >= progress.total * 0.99
+    ? `${amountText(progress.total, undefined)}, finishing`
+    : amountText(progress.done, progress.total)
 }
 
 /** Hides the duration of a running step for the first three seconds. */
-function timeOf(span: { startedAtMs?: number; endedAtMs?: number }, draw: Draw): Piece | undefined {
+function timeOf(span: { startedAtMs?: number; endedAtMs?: number }, draw: Draw): RowPiece | undefined {
   if (span.startedAtMs === undefined) return undefined
   if (span.endedAtMs !== undefined) return piece(durationText(span.endedAtMs - span.startedAtMs), 'dim')
   const seconds = Math.floor((draw.nowMs - span.startedAtMs) / 1000)
@@ -164,7 +184,7 @@ function timeOf(span: { startedAtMs?: number; endedAtMs?: number }, draw: Draw):
 
 const barWidth = 20
 
-function barOf(share: number): Piece {
+function barOf(share: number): RowPiece {
   const filled = Math.round(Math.min(1, Math.max(0, share)) * barWidth)
   return { text: '━'.repeat(filled).padEnd(barWidth, '─'), style: 'bar' }
 }

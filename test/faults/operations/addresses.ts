@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 
-import { addressesNow, otherOf } from '../../integration/support/addresses-now.ts'
+import { readPeerAddresses, otherOf } from '../../integration/support/addresses-now.ts'
 import { setAddresses } from '../../lab/addresses.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts, type FaultCluster } from '../fault-cluster.ts'
@@ -12,7 +12,7 @@ export const addressOperations: readonly Operation[] = [
     clients: 'served',
     leavesOther: true,
     async begin(cluster) {
-      const [before = ''] = await addressesNow(['node2'])
+      const [before = ''] = await readPeerAddresses(['node2'])
       const after = otherOf('node2', before)
       await setAddresses('node2', [before, after])
       return {
@@ -30,7 +30,7 @@ export const addressOperations: readonly Operation[] = [
     long: true,
     leavesOther: true,
     async begin(cluster) {
-      const before = await addressesNow(hosts)
+      const before = await readPeerAddresses(hosts)
       const after = hosts.map((host, index) => otherOf(host, before[index] ?? ''))
       await Promise.all(hosts.map((host, index) => setAddresses(host, [after[index] ?? ''])))
       const map = before.map((address, index) => `${address}=${after[index]}`).join(',')
@@ -53,6 +53,6 @@ export const addressOperations: readonly Operation[] = [
 /** The command has edited the inventory file, so later edits must contain the new addresses. */
 function moved({ site }: FaultCluster, addresses: Record<string, string>): void {
   const { nodes } = site.inventory
-  const now = Object.entries(addresses).map(([name, address]) => [name, { ...nodes[name], address }])
-  site.edit({ nodes: { ...nodes, ...Object.fromEntries(now) } })
+  const movedNodes = Object.entries(addresses).map(([name, address]) => [name, { ...nodes[name], address }])
+  site.edit({ nodes: { ...nodes, ...Object.fromEntries(movedNodes) } })
 }

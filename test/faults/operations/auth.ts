@@ -2,10 +2,10 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
-import { putByToken, tokenOf } from '../../integration/auth/clients.ts'
+import { putByToken, fetchToken } from '../../integration/auth/clients.ts'
 import { pollAsOutsider } from '../../integration/auth/outsider.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
-import { tlsOf } from '../../integration/support/store.ts'
+import { loadClientTls } from '../../integration/support/store.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
@@ -28,8 +28,8 @@ export const authOperations: readonly Operation[] = [
       return {
         args: ['--yes'],
         async end() {
-          const tls = await tlsOf(site, 'db')
-          const token = await tokenOf('node1', tls, 'db', password)
+          const tls = await loadClientTls(site, 'db')
+          const token = await fetchToken('node1', tls, 'db', password)
           for (const host of hosts) {
             expect(await putByToken(host, tls, token, '/service/x'), host).toBe('ok')
             expect(await putByToken(host, tls, token, '/other'), host).toContain('permission denied')
@@ -48,7 +48,8 @@ export const authOperations: readonly Operation[] = [
     async begin(cluster) {
       await cluster.renew({ tls: { clients: { db: { cn: false } } } })
       const { site } = cluster
-      const [file, tls] = [join(site.folder, `open-${Date.now()}.db`), await tlsOf(site, 'db')]
+      const file = join(site.folder, `open-${Date.now()}.db`)
+      const tls = await loadClientTls(site, 'db')
       await hostOutput('node1', 'etcdctl user add root:leaked && etcdctl user grant-role root root')
       await expectDone(site.run(['snapshot save', file]))
       // The inventory has no auth, so only the old members know the setting and the password.
@@ -58,7 +59,7 @@ export const authOperations: readonly Operation[] = [
         args: ['--replace', file, '--yes'],
         async end() {
           await outsider.expectNeverServed()
-          for (const host of hosts) expect(await tokenOf(host, tls, 'root', password), host).toBeDefined()
+          for (const host of hosts) expect(await fetchToken(host, tls, 'root', password), host).toBeDefined()
         },
       }
     },

@@ -8,7 +8,7 @@ import { importNextCa } from '../../integration/support/import-next-ca.ts'
 import { admittingAtPeerPort } from '../../integration/support/peer-port.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
 import { differing, servedSerials } from '../../integration/support/served-certificates.ts'
-import { storeOf, tlsOf } from '../../integration/support/store.ts'
+import { openSiteStore, loadClientTls } from '../../integration/support/store.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 import { hosts } from '../fault-cluster.ts'
@@ -47,7 +47,7 @@ export const certificateOperations: readonly Operation[] = [
         clients: () => cluster.clients(),
         follow: true,
         async end() {
-          expect(await storeOf(cluster.site)).toMatchObject({ generation: next, trusted: [next] })
+          expect(await openSiteStore(cluster.site)).toMatchObject({ generation: next, trusted: [next] })
         },
       }
     },
@@ -68,7 +68,7 @@ export const certificateOperations: readonly Operation[] = [
         clients: () => cluster.clients(),
         follow: true,
         async end() {
-          const store = await storeOf(site)
+          const store = await openSiteStore(site)
           expect(store.trust().peer.map(({ name }) => name.cn)).toEqual([`Company ${signers} Issuing CA`])
           // With a signer, `status` needs a schedule.
           await site.run(['maintain', '--every', '1d'])
@@ -83,7 +83,7 @@ export const certificateOperations: readonly Operation[] = [
     long: true,
     leavesOther: true,
     async begin(cluster) {
-      const { generation } = await storeOf(cluster.site)
+      const { generation } = await openSiteStore(cluster.site)
       await importNextCa(cluster.site)
       for (const more of [[], ['--continue']])
         await expectDone(cluster.site.run(['rotate-certs', '--ca', '--no-snapshot', '--to', 'imported', ...more]))
@@ -92,7 +92,7 @@ export const certificateOperations: readonly Operation[] = [
         clients: () => cluster.clients(),
         follow: true,
         async end() {
-          expect(await storeOf(cluster.site)).toMatchObject({ generation, trusted: [generation] })
+          expect(await openSiteStore(cluster.site)).toMatchObject({ generation, trusted: [generation] })
         },
       }
     },
@@ -110,7 +110,7 @@ export const certificateOperations: readonly Operation[] = [
       return {
         args: [],
         async end() {
-          const pem = (await storeOf(site)).leaf(name, 'client')?.certificate.pem
+          const pem = (await openSiteStore(site)).leaf(name, 'client')?.certificate.pem
           for (const host of to)
             expect(
               await hostOutput(
@@ -145,7 +145,8 @@ export const certificateOperations: readonly Operation[] = [
       return {
         args: [],
         clients: () => cluster.clients(),
-        end: async () => expect(await admittingAtPeerPort(hosts, await tlsOf(cluster.site, 'admin'))).toEqual([]),
+        end: async () =>
+          expect(await admittingAtPeerPort(hosts, await loadClientTls(cluster.site, 'admin'))).toEqual([]),
       }
     },
   },

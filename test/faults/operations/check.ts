@@ -17,8 +17,8 @@ export const checkOperations: readonly Operation[] = [
     mayDiffer: true,
     async busyHost() {
       if ((await firstKey()) === '') return undefined
-      const found = await Promise.all(hosts.map((host) => onHost(host, "pgrep -f '[c]heck perf'")))
-      return hosts[found.findIndex(({ code }) => code === 0)]
+      const searches = await Promise.all(hosts.map((host) => onHost(host, "pgrep -f '[c]heck perf'")))
+      return hosts[searches.findIndex(({ code }) => code === 0)]
     },
     begin: async () => ({
       args: ['--load', 's', '--yes'],

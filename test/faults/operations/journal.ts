@@ -2,7 +2,7 @@ import { expect } from 'vitest'
 
 import { runUnit } from '../../integration/support/backups.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
-import { storeOf } from '../../integration/support/store.ts'
+import { openSiteStore } from '../../integration/support/store.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
 import type { Operation } from '../operation.ts'
@@ -23,7 +23,7 @@ export const journalOperations: readonly Operation[] = [
       await hostOutput('node1', 'etcdctl del replayed')
       expect(await runUnit('node1', 'etcd-backup-journal')).toMatchObject({ result: 'success' })
       // A run after the end finds another cluster.
-      const clusterId = (await storeOf(site)).records.formed?.clusterId ?? ''
+      const clusterId = (await openSiteStore(site)).records.formed?.clusterId ?? ''
       return {
         args: ['--replace', '--revision', revision ?? '', '--cluster-id', clusterId, '--yes'],
         async end() {

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 
 import type { KvClient } from '#etcd/kv/client.ts'
-import { contentsOf, deleteKeys, directClient, fillKeys } from '../../integration/keys/client.ts'
+import { readContents, deleteKeys, directClient, fillKeys } from '../../integration/keys/client.ts'
 import type { Site } from '../../integration/support/site.ts'
 import type { Operation } from '../operation.ts'
 
@@ -14,14 +14,14 @@ export const keyOperations: readonly Operation[] = [
     begin: ({ site }) =>
       withClient(site, async (kv) => {
         const revision = await fillKeys(kv, prefix, 5000)
-        const before = await contentsOf(kv, prefix)
+        const before = await readContents(kv, prefix)
         await deleteKeys(kv, prefix)
         return {
           args: [prefix, '--revision', String(revision), '--yes'],
           // A fault may have ended the first connection.
           end: () =>
             withClient(site, async (later) => {
-              expect(await contentsOf(later, prefix)).toEqual(before)
+              expect(await readContents(later, prefix)).toEqual(before)
               await deleteKeys(later, prefix)
             }),
         }

@@ -4,12 +4,12 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
-import { clientsOf } from '../../integration/support/cluster.ts'
+import { loadClients } from '../../integration/support/cluster.ts'
 import { expectWritten, makeLarge, writeEverywhere, type Writer } from '../../integration/support/large-database.ts'
 import { hideHosts, nodesInFile, ownEtcdctl, untilLeaderless } from '../../integration/support/lost-hosts.ts'
 import { expectDone } from '../../integration/support/run-events.ts'
 import { copyFolder } from '../../integration/support/site.ts'
-import { storeOf } from '../../integration/support/store.ts'
+import { openSiteStore } from '../../integration/support/store.ts'
 import { untilHealthy } from '../../integration/support/until-healthy.ts'
 import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
 import { hosts } from '../fault-cluster.ts'
@@ -43,7 +43,7 @@ export const recoverOperations: readonly Operation[] = [
           await untilHealthy(async () => (await onHost('node1', 'etcdctl endpoint health')).code === 0)
           expect(await hostOutput('node1', 'etcdctl get recovered --print-value-only')).toBe(`${value}\n`)
           expect(nodesInFile(site)).toEqual(['node1'])
-          expect((await storeOf(site)).records.ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
+          expect((await openSiteStore(site)).records.ended).toMatchObject(lost.map((name) => ({ name, gone: true })))
           await expectDone(site.run('plan'))
           // The old cluster runs again, which proves that the renamed data is intact.
           await bringBack()
@@ -74,7 +74,7 @@ export const recoverOperations: readonly Operation[] = [
       const loseData = 'systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/member'
       await Promise.all(lost.map((host) => hostOutput(host, loseData)))
       await untilLeaderless('node1')
-      const writer = writeEverywhere(await clientsOf(site))
+      const writer = writeEverywhere(await loadClients(site))
       return { args: ['--yes'], end: () => expectAllData(writer) }
     },
   },
@@ -91,7 +91,7 @@ export const recoverOperations: readonly Operation[] = [
       const expectLeaseEnded = await takeLock()
       await expectDone(site.run(['snapshot save', file]))
       await expectDone(site.run(['down', '--yes']))
-      const writer = writeEverywhere(await clientsOf(site))
+      const writer = writeEverywhere(await loadClients(site))
       return { args: [file], end: () => expectAllData(writer).then(expectLeaseEnded) }
     },
   },

@@ -1,10 +1,11 @@
 import { oneRelease } from '../../lab/releases/prepare.ts'
+import { newestRelease, secondNewestRelease } from '../../lab/releases/versions.ts'
 import type { Operation } from '../operation.ts'
 
 export const upgradeOperations: readonly Operation[] = [
   { ...to('3.5.16', '3.5.30'), variant: 'a patch release' },
-  { ...to('3.6.18', '3.7.5'), variant: 'the next series' },
-  { ...to('3.7.5', '3.6.18'), variant: 'a downgrade' },
+  { ...to(secondNewestRelease, newestRelease), variant: 'the next series' },
+  { ...to(newestRelease, secondNewestRelease), variant: 'a downgrade' },
 ]
 
 function to(from: string, release: string): Operation {

@@ -6,7 +6,8 @@ import { cfsslCa } from '../../integration/support/foreign-ca.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'
 import { preparePkiTools } from '../../lab/releases/pki-tools.ts'
-import type { FoundKind } from '../found.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { settingsText } from '../settings-text.ts'
 import { untilAnswering } from '../until-answering.ts'
@@ -17,7 +18,7 @@ const pki = '/etc/kubernetes/pki/etcd'
  * A guide with cfssl: the server certificate is not valid for clients, so that etcd's gateway cannot work. All hosts have all files of
  * the CA, in a directory that kubeadm also uses. etcd runs as a user whose group is `adm`.
  */
-export const cfssl: FoundKind = {
+export const cfssl: UnmanagedKind = {
   async build(hosts) {
     const tools = await preparePkiTools()
     if ('reason' in tools) throw new LabError(`cfssl: ${tools.reason}`)
@@ -31,7 +32,7 @@ export const cfssl: FoundKind = {
     const initialCluster = addresses.map((address, index) => `master${index + 1}=https://${address}:2380`).join(',')
     await Promise.all(
       hosts.map(async (host, index) => {
-        await installRelease(host, '3.4.23', '/opt/etcd')
+        await installRelease(host, labRelease['3.4'], '/opt/etcd')
         await hostOutput(host, account)
         await copyFiles(host, files, '400')
         await hostOutput(host, `chown -R etcd:adm ${pki}`)

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { copyPackages } from '../debian-packages.ts'
-import type { FoundKind } from '../found.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
@@ -11,7 +11,7 @@ import { untilAnswering } from '../until-answering.ts'
 const ssl = '/etc/ssl/etcd'
 
 /** Debian's package, with the settings where it expects them. The package itself sets name and data directory. */
-export const debian: FoundKind = {
+export const debian: UnmanagedKind = {
   async build(hosts) {
     const ca = await newOpensslCa('/CN=etcd CA', 3650)
     const urlOf = (host: (typeof hosts)[number], port: number) => `https://${labHost(host).address}:${port}`

@@ -1,5 +1,5 @@
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
-import type { FoundKind } from '../found.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
@@ -13,7 +13,7 @@ const days = 365
  * The files that `etcdadm init` and `etcdadm join` leave (https://github.com/kubernetes-sigs/etcdadm, retired). Early members have an
  * old ETCD_INITIAL_CLUSTER, because the others joined later.
  */
-export const etcdadm: FoundKind = {
+export const etcdadm: UnmanagedKind = {
   async build(hosts) {
     const ca = await newOpensslCa('/CN=etcd', 3650)
     const { cert, key } = await ca.issue('client', {

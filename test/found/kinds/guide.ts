@@ -6,7 +6,7 @@ import { cfsslCa, type ForeignCa } from '../../integration/support/foreign-ca.ts
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'
 import { preparePkiTools } from '../../lab/releases/pki-tools.ts'
-import type { FoundCluster, FoundKind } from '../found.ts'
+import type { UnmanagedCluster, UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 
@@ -27,7 +27,7 @@ export interface GuideOptions {
 const ssl = '/etc/etcd/ssl'
 
 /** Most guides lead to this: all flags in a unit, cfssl's certificates, and etcd as root. */
-export function guide(options: GuideOptions = {}): FoundKind {
+export function guide(options: GuideOptions = {}): UnmanagedKind {
   const { version = '3.5.30', certificates, caKey, auth, wal, configFile } = options
   const scheme = certificates === 'none' ? 'http' : 'https'
   return {
@@ -68,7 +68,7 @@ export function guide(options: GuideOptions = {}): FoundKind {
         }),
       )
       const client = await ca?.client(auth ? 'root' : 'client')
-      const cluster: FoundCluster = {
+      const cluster: UnmanagedCluster = {
         endpoints: members.map(({ address }) => `${scheme}://${address}:2379`),
         ...(ca && client ? { tls: { ca: ca.cert, ...client } } : {}),
       }

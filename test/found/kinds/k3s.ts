@@ -6,7 +6,8 @@ import { cfsslCa } from '../../integration/support/foreign-ca.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'
 import { preparePkiTools } from '../../lab/releases/pki-tools.ts'
-import type { FoundKind } from '../found.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 
@@ -16,7 +17,7 @@ const ssl = '/etc/etcd'
  * A guide for a K3s with an external etcd of one member on the same host. The data directory is relative, an earlier one is left over,
  * and the member list contradicts the flags: they changed after the first start.
  */
-export const k3s: FoundKind = {
+export const k3s: UnmanagedKind = {
   async build([host]) {
     const tools = await preparePkiTools()
     if (host === undefined || 'reason' in tools) throw new LabError('this cluster needs a host and cfssl')
@@ -24,7 +25,7 @@ export const k3s: FoundKind = {
     const ca = await cfsslCa(tools, mkdtempSync(join(tmpdir(), 'found-k3s-')), { algo: 'ecdsa', size: 256 })
     const server = await ca.server('server', ['127.0.0.1', address, 'localhost', host])
     const client = await ca.client('client')
-    await installRelease(host, '3.4.23', '/usr/bin')
+    await installRelease(host, labRelease['3.4'], '/usr/bin')
     await copyFiles(host, {
       [`${ssl}/ca.pem`]: ca.cert,
       [`${ssl}/server.pem`]: server.cert,

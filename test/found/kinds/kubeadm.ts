@@ -4,14 +4,15 @@ import { join } from 'node:path'
 
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { LabError, mustRun } from '../../lab/process.ts'
-import type { ClientFiles, FoundKind } from '../found.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import type { ClientFiles, UnmanagedKind } from '../found.ts'
 import { kubeadmProgram, version as kubernetes } from '../kubeadm-program.ts'
 import { installKubelet } from '../kubelet/install.ts'
 import { installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 import { untilDone } from '../until-done.ts'
 
-const etcd = '3.6.18'
+const etcd = usualRelease
 const image = '/var/lib/containerd/images/etcd'
 const pki = '/etc/kubernetes/pki'
 
@@ -19,7 +20,7 @@ const pki = '/etc/kubernetes/pki'
  * The static Pods of `kubeadm init` and `kubeadm join --control-plane`, with kubeadm's own certificates and manifests. There is no
  * kube-apiserver, so the members join with the calls that kubeadm makes.
  */
-export const kubeadm: FoundKind = {
+export const kubeadm: UnmanagedKind = {
   async build(hosts) {
     const [first, ...others] = hosts
     if (first === undefined) throw new LabError('kubeadm needs a host')

@@ -1,12 +1,13 @@
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { installDocker } from '../docker/install.ts'
-import type { FoundCluster, FoundKind } from '../found.ts'
+import type { UnmanagedCluster, UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, printed, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
 import { untilAnswering } from '../until-answering.ts'
 
-const version = '3.5.37'
+const version = labRelease['3.5']
 const ssl = '/etc/ssl/etcd/ssl'
 const hundredYears = 36_500
 
@@ -20,7 +21,7 @@ interface Member {
  * The files that kubespray 2.31 leaves with `etcd_deployment_type: host`, by its role `etcd`
  * (https://github.com/kubernetes-sigs/kubespray).
  */
-export const kubespray: FoundKind = {
+export const kubespray: UnmanagedKind = {
   async build(hosts) {
     const { members, ca } = await prepare(hosts, onHost)
     await Promise.all(members.map(async (member) => startMember(member, members, main)))
@@ -29,7 +30,7 @@ export const kubespray: FoundKind = {
 }
 
 /** With `etcd_deployment_type: docker` the unit runs a script with the name of etcd, which starts a container. */
-export const kubesprayDocker: FoundKind = {
+export const kubesprayDocker: UnmanagedKind = {
   async build(hosts) {
     const { members, ca } = await prepare(hosts, inDocker)
     await Promise.all(members.map(async (member) => startMember(member, members, docker)))
@@ -38,7 +39,7 @@ export const kubesprayDocker: FoundKind = {
 }
 
 /** The second cluster on the hosts of `kubespray`, which exists with `etcd_events_cluster_enabled`. */
-export const kubesprayEvents: FoundKind = {
+export const kubesprayEvents: UnmanagedKind = {
   async build(hosts) {
     const { members, ca } = await prepare(hosts, onHost)
     for (const which of [main, events]) {
@@ -113,7 +114,7 @@ async function writeSettings(
   await writeFiles(member.host, { [`/etc/systemd/system/${which.name}.service`]: which.unit(member) })
 }
 
-async function finished(members: readonly Member[], ca: OpensslCa, which: Which): Promise<FoundCluster> {
+async function finished(members: readonly Member[], ca: OpensslCa, which: Which): Promise<UnmanagedCluster> {
   const { cert, key } = await ca.issue(`client${which.suffix}`, {
     ...everyName(members),
     subject: '/CN=etcd-admin-client',
@@ -151,8 +152,8 @@ async function allCertificates(ca: OpensslCa, members: readonly Member[]): Promi
 
 function everyName(members: readonly Member[]): { names: string[]; days: number } {
   const service = ['etcd.kube-system.svc.cluster.local', 'etcd.kube-system.svc', 'etcd.kube-system', 'etcd']
-  const own = members.flatMap(({ host, address }) => [host, address])
-  return { names: ['localhost', '127.0.0.1', '::1', ...own, ...service], days: hundredYears }
+  const memberNames = members.flatMap(({ host, address }) => [host, address])
+  return { names: ['localhost', '127.0.0.1', '::1', ...memberNames, ...service], days: hundredYears }
 }
 
 function settings(

@@ -1,6 +1,7 @@
 import { hostOutput, labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'
-import type { FoundKind } from '../found.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
 
@@ -20,13 +21,13 @@ export interface Manager {
  * Stands in for a product that manages its etcd by itself, which cannot be adopted. Its processes, paths and ports are as on a real host,
  * but there is only etcd in them, as one member.
  */
-export function managed({ unit, program, title, etcd, data, ports }: Manager): FoundKind {
+export function managed({ unit, program, title, etcd, data, ports }: Manager): UnmanagedKind {
   return {
     async build([host]) {
       if (host === undefined) throw new LabError('this cluster needs a host')
       const { client, peer } = ports ?? { client: 2379, peer: 2380 }
       const { address } = labHost(host)
-      await installRelease(host, '3.6.18', '/var/tmp/release')
+      await installRelease(host, usualRelease, '/var/tmp/release')
       // A copy of a shell is a parent process whose executable has the right name.
       await hostOutput(
         host,
@@ -80,7 +81,7 @@ export const managers: Readonly<Record<string, Manager>> = {
     unit: 'etcd-manager',
     program: '/opt/etcd-manager/etcd-manager',
     title: '/etcd-manager --cluster-name=etcd',
-    etcd: '/opt/etcd-v3.6.18/etcd',
+    etcd: `/opt/etcd-v${usualRelease}/etcd`,
     data: '/mnt/master-vol-1/data/token',
     ports: { client: 4001, peer: 2380 },
   },

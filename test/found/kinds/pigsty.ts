@@ -1,5 +1,6 @@
 import { hostOutput, labHost } from '../../lab/lab.ts'
-import type { FoundKind } from '../found.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa } from '../openssl-ca.ts'
 import { untilAnswering } from '../until-answering.ts'
@@ -13,7 +14,7 @@ export const pigstyUser = { name: 'pg-meta', password: 'of-pg-meta', prefix: '/p
  * Like Pigsty: a YAML file, one certificate for clients and peers, and a CA whose key is on no host. Clients need a certificate, but log in
  * by password, as there is no client-cert-auth.
  */
-export function pigsty(version = '3.6.18'): FoundKind {
+export function pigsty(version = usualRelease): UnmanagedKind {
   return {
     async build(hosts) {
       const members = hosts.map((host, index) => ({ host, name: `etcd-${index + 1}`, address: labHost(host).address }))

@@ -1,6 +1,7 @@
 import { labHost } from '../../lab/lab.ts'
 import { LabError } from '../../lab/process.ts'
-import type { FoundKind } from '../found.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { installKubelet } from '../kubelet/install.ts'
 import { installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { untilAnswering } from '../until-answering.ts'
@@ -9,11 +10,11 @@ const home = '/var/lib/rancher/rke2'
 const data = `${home}/server/db/etcd`
 
 /** Stands in for RKE2, which writes the manifest of its etcd again at each start. Only etcd runs here, as one member. */
-export const rke2: FoundKind = {
+export const rke2: UnmanagedKind = {
   async build([host]) {
     if (host === undefined) throw new LabError('this cluster needs a host')
     const { address } = labHost(host)
-    await installRelease(host, '3.6.18', '/var/lib/containerd/images/hardened-etcd/usr/local/bin')
+    await installRelease(host, usualRelease, '/var/lib/containerd/images/hardened-etcd/usr/local/bin')
     await installKubelet(host)
     await writeFiles(host, {
       [`${data}/config`]: configuration(host, address),
@@ -48,7 +49,7 @@ spec:
   - command:
     - etcd
     - --config-file=${data}/config
-    image: index.docker.io/rancher/hardened-etcd:v3.6.18
+    image: index.docker.io/rancher/hardened-etcd:v${usualRelease}
     name: etcd
     volumeMounts:
     - mountPath: ${data}

@@ -1,5 +1,6 @@
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
-import type { FoundKind } from '../found.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
@@ -10,7 +11,7 @@ import { untilDone } from '../until-done.ts'
  * The files of the package of RHEL 7 on a Debian host. All members have the package's name `default`: etcd allows that if they join one
  * after the other. The unit gives three settings twice, as variables and as flags, which etcd 3.4 and newer refuse.
  */
-export const rpm: FoundKind = {
+export const rpm: UnmanagedKind = {
   async build(hosts) {
     const ca = await newOpensslCa('/CN=etcd-signer', 1825)
     const { cert, key } = await ca.issue('client', { subject: '/CN=client', usage: 'clientAuth', days: 1825 })
@@ -18,7 +19,7 @@ export const rpm: FoundKind = {
     const [first] = hosts
     for (const [index, host] of hosts.entries()) {
       const { address } = labHost(host)
-      await installRelease(host, '3.3.25', '/usr/bin')
+      await installRelease(host, labRelease['3.3'], '/usr/bin')
       const names = [host, address, '127.0.0.1', 'localhost']
       const pair = await ca.issue(host, { subject: `/CN=${host}`, names, days: 1825 })
       await copyFiles(host, { '/etc/etcd/ca.crt': ca.cert, '/etc/etcd/server.crt': pair.cert })

@@ -1,5 +1,6 @@
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
-import type { FoundCluster, FoundKind } from '../found.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedCluster, UnmanagedKind } from '../found.ts'
 import { installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { settingsText } from '../settings-text.ts'
 import { untilAnswering } from '../until-answering.ts'
@@ -7,15 +8,15 @@ import { untilAnswering } from '../until-answering.ts'
 const token = '5c007a14875d53d9bf0ef5a6fc0257c817f0fb83'
 
 /** A guide without TLS, whose directories also hold the programs and settings of Kubernetes. */
-export const staticAndDiscovery: FoundKind = { build: async (hosts) => build(hosts) }
+export const staticAndDiscovery: UnmanagedKind = { build: async (hosts) => build(hosts) }
 
 /** The members find each other with a discovery service, which no longer exists afterwards. */
-export const discovery: FoundKind = {
+export const discovery: UnmanagedKind = {
   async build(hosts) {
     const [first] = hosts
     if (first === undefined) throw new Error('no host')
     const url = `http://${labHost(first).address}:4379`
-    await installRelease(first, '3.3.25', '/root/discovery')
+    await installRelease(first, labRelease['3.3'], '/root/discovery')
     await hostOutput(
       first,
       `systemd-run --unit=discovery /root/discovery/etcd --data-dir /root/discovery/data --listen-client-urls ${url} \\
@@ -28,12 +29,12 @@ export const discovery: FoundKind = {
   },
 }
 
-async function build(hosts: readonly NodeName[], discoveryUrl?: string): Promise<FoundCluster> {
+async function build(hosts: readonly NodeName[], discoveryUrl?: string): Promise<UnmanagedCluster> {
   const members = hosts.map((host, index) => ({ host, name: `etcd${index + 1}`, address: labHost(host).address }))
   const initialCluster = members.map(({ name, address }) => `${name}=http://${address}:2380`).join(',')
   await Promise.all(
     members.map(async ({ host, name, address }) => {
-      await installRelease(host, '3.3.25', '/opt/kubernetes/bin')
+      await installRelease(host, labRelease['3.3'], '/opt/kubernetes/bin')
       const variables = {
         ETCD_NAME: name,
         ETCD_DATA_DIR: '/data/etcd',

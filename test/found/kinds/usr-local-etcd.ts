@@ -1,5 +1,6 @@
 import { hostOutput, labHost } from '../../lab/lab.ts'
-import type { FoundKind } from '../found.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import type { UnmanagedKind } from '../found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../on-hosts.ts'
 import { newOpensslCa } from '../openssl-ca.ts'
 import { settingsText } from '../settings-text.ts'
@@ -11,7 +12,7 @@ const home = '/usr/local/etcd'
  * A guide for Kubernetes with flannel: everything is below /usr/local/etcd, all members share one certificate, and the flags come from
  * variables that etcd itself does not read. Flannel keeps its network in keys of the v2 API.
  */
-export const usrLocalEtcd: FoundKind = {
+export const usrLocalEtcd: UnmanagedKind = {
   async build(hosts) {
     const ca = await newOpensslCa('/C=CN/O=example/CN=ca.example', 3650)
     const addresses = hosts.map((host) => labHost(host).address)
@@ -20,7 +21,7 @@ export const usrLocalEtcd: FoundKind = {
     await Promise.all(
       hosts.map(async (host, index) => {
         const { address } = labHost(host)
-        await installRelease(host, '3.3.25', `${home}/bin`)
+        await installRelease(host, labRelease['3.3'], `${home}/bin`)
         await copyFiles(host, {
           [`${home}/ssl/cacert.pem`]: ca.cert,
           [`${home}/ssl/etcd.crt`]: shared.cert,

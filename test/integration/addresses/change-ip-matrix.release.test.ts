@@ -7,16 +7,17 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { reportLine, startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, nodes, type NodeName } from '../../lab/lab.ts'
-import { clientsAt } from '../support/cluster.ts'
+import { labRelease, newestRelease } from '../../lab/releases/versions.ts'
+import { loadClientsAt } from '../support/cluster.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
 /** Each other series once. */
 const cells: { version: string; mode: 'mutual' | 'off'; members: number }[] = [
-  { version: '3.3.25', mode: 'mutual', members: 3 },
-  { version: '3.4.23', mode: 'mutual', members: 1 },
+  { version: labRelease['3.3'], mode: 'mutual', members: 3 },
+  { version: labRelease['3.4'], mode: 'mutual', members: 1 },
   { version: '3.5.16', mode: 'off', members: 3 },
-  { version: '3.7.5', mode: 'mutual', members: 5 },
+  { version: newestRelease, mode: 'mutual', members: 5 },
 ]
 
 describe.each(cells)('etcd $version, TLS $mode, $members members', ({ version, mode, members }) => {
@@ -107,7 +108,7 @@ describe.each(cells)('etcd $version, TLS $mode, $members members', ({ version, m
 })
 
 async function clients(site: Site, mode: string, places: Record<string, string>): Promise<Clients> {
-  if (mode !== 'off') return clientsAt(site, places)
+  if (mode !== 'off') return loadClientsAt(site, places)
   const endpoints = Object.keys(site.inventory.nodes).map((name) => ({
     name,
     url: `http://${places[name] ?? labHost(name as NodeName).address}:2379`,

@@ -3,16 +3,17 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { lockIsFree, temporaryIn } from '../kill/leftovers.ts'
-import { addressesNow, otherOf } from '../support/addresses-now.ts'
+import { lockIsFree, listTemporaryFiles } from '../kill/leftovers.ts'
+import { readPeerAddresses, otherOf } from '../support/addresses-now.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { clientsAt, expectHealthy } from '../support/cluster.ts'
-import { ending, expectDone, eventText, problemText, summaryOf } from '../support/run-events.ts'
+import { loadClientsAt, expectHealthy } from '../support/cluster.ts'
+import { ending, eventText, expectDone, expectProblem, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy } from '../support/until-healthy.ts'
 
@@ -61,7 +62,7 @@ test('if code computes the address, change-ip prints the edit and stays unfinish
   expect(readFileSync(site.file, 'utf8')).toBe(computed)
   const up = await site.run('up')
   expect(up.code).toBe(3)
-  expect(problemText(up)).toMatch(/change-ip is unfinished/)
+  expectProblem(up, coded('operation-unfinished', 'change-ip'))
   expect((await site.run('status')).stdout).toMatch(/change-ip/)
   const env = { NODE1: other }
   const closed = await site.run('change-ip', { env })
@@ -108,7 +109,7 @@ test(
   { timeout: 600_000 },
   async () => {
     const { places, command } = await toTheOther()
-    const recorder = await startRecorder(await clientsAt(site, { node1: otherAddress('node1'), node2: undefined }))
+    const recorder = await startRecorder(await loadClientsAt(site, { node1: otherAddress('node1'), node2: undefined }))
     const run = site.run(command)
     await restarting('node2')
     await cutPort('node2', 2380)
@@ -130,7 +131,7 @@ function peerUrls(): Promise<string> {
 }
 
 async function toTheOther() {
-  const [, before = ''] = await addressesNow(hosts)
+  const [, before = ''] = await readPeerAddresses(hosts)
   const after = otherOf('node2', before)
   await setAddresses('node2', [before, after])
   return { places: { before, after }, command: ['change-ip', 'node2', after, '--yes', '--no-snapshot'] }
@@ -154,5 +155,5 @@ async function expectIntact(killed: Run, at: string): Promise<void> {
       end,
     ).toBe('formed.json\nready\n')
   }
-  expect(temporaryIn(site.folder), end).toEqual([])
+  expect(listTemporaryFiles(site.folder), end).toEqual([])
 }

@@ -3,13 +3,14 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { enforcingSelinux } from '../distributions/selinux.ts'
-import { clientsAt, clientsOf, expectHealthy } from '../support/cluster.ts'
-import { eventsOf, expectDone, summaryOf, problemText } from '../support/run-events.ts'
+import { loadClientsAt, loadClients, expectHealthy } from '../support/cluster.ts'
+import { eventsOf, expectDone, expectProblem, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 
@@ -54,7 +55,7 @@ test('refuses a new address where the host has another SSH key', async () => {
   const run = await site.run(['change-ip', 'node2', stranger, '--yes'])
   await setAddresses('node2', [old, other])
   expect(run.code, run.stdout).toBe(3)
-  expect(problemText(run)).toMatch(/the host that answers at .* is not node2: it has another host key/)
+  expectProblem(run, coded('host-key-of-another', 'node2'))
   expect(eventsOf(run, 'change-begin')).toEqual([])
   expect(readFileSync(site.file, 'utf8')).toBe(source)
   site.edit({ ssh })
@@ -72,9 +73,9 @@ test('moves a leader whose host has both addresses without a failed write, and e
   // A health check needs only the links to the leader. So the link between node2 and node3 can still be waiting.
   await untilAllHealthy('node1')
   const source = readFileSync(site.file, 'utf8')
-  const recorder = await startRecorder(await clientsOf(site))
+  const recorder = await startRecorder(await loadClients(site))
   const run = await site.run(['change-ip', 'node2', other, '--yes'])
-  recorder.use(await clientsAt(site, { node2: other }))
+  recorder.use(await loadClientsAt(site, { node2: other }))
   const report = await recorder.stop()
   expect(run.code, run.stdout + run.stderr).toBe(0)
   expectUnharmed(report)
@@ -100,9 +101,9 @@ test('up removes an old address that the host no longer has from the certificate
 test('moves a member whose old address is already gone, with the help of the others', async () => {
   const [old, other] = [labHost('node3').address, otherAddress('node3')]
   await setAddresses('node3', [other])
-  const recorder = await startRecorder(await clientsAt(site, { node2: otherAddress('node2'), node3: undefined }))
+  const recorder = await startRecorder(await loadClientsAt(site, { node2: otherAddress('node2'), node3: undefined }))
   const run = await site.run(['change-ip', 'node3', other, '--yes', '--no-snapshot'])
-  recorder.use(await clientsAt(site, { node2: otherAddress('node2'), node3: other }))
+  recorder.use(await loadClientsAt(site, { node2: otherAddress('node2'), node3: other }))
   const report = await recorder.stop()
   expect(run.code, run.stdout + run.stderr).toBe(0)
   expectUnharmed(report)
@@ -157,7 +158,7 @@ test(
 
 test('changes ports, and an address from IPv4 to IPv6, without a failed write', async () => {
   const recorder = await startRecorder(
-    await clientsAt(site, { node1: otherAddress('node1'), node2: undefined, node3: undefined }),
+    await loadClientsAt(site, { node1: otherAddress('node1'), node2: undefined, node3: undefined }),
   )
   const { address6 } = labHost('node3')
   const options = ['--yes', '--no-snapshot']

@@ -1,11 +1,12 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { expectDone, eventText, problemText } from '../support/run-events.ts'
+import { eventText, expectDone, expectProblem, problemText, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -30,8 +31,9 @@ describe('changed addresses', () => {
     const members = await hostOutput('node1', 'etcdctl member list')
     const up = await site.run('up')
     expect(up.code, eventText(up)).toBe(3)
-    expect(problemText(up)).toMatch(/etcd knows node3 at [^]*correct the address/)
-    expect(problemText(up)).not.toMatch(/data is gone/)
+    expectProblem(up, coded('address-differs', 'node3'))
+    expect(problemText(up)).toContain('correct the address')
+    expect(problemsOf(up).map(({ code }) => code)).not.toContain('data-missing')
     const replace = await site.run(['member replace', 'node3', '--no-snapshot'])
     expect(replace.code, eventText(replace)).toBe(3)
     expect(problemText(replace)).toMatch(/it may serve there/)
@@ -46,7 +48,8 @@ describe('changed addresses', () => {
     // known_hosts has no keys for these addresses yet.
     const up = await site.run(['up', '--accept-new-host-keys'])
     expect(up.code, eventText(up)).toBe(3)
-    expect(problemText(up)).toMatch(/etcd knows node1 at [^]*etcd-deploy change-ip/)
+    expectProblem(up, coded('address-differs', 'node1'))
+    expect(problemText(up)).toContain('etcd-deploy change-ip')
     expect(await footprints(hosts)).toEqual(before)
     await expectDone(site.run(['change-ip', '--yes']))
     await expectIntact()

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import pLimit from 'p-limit'
 
 import type { AdoptJson } from '#features/adoption/report.ts'
-import type { FoundCluster, FoundKind } from '../../found/found.ts'
+import type { UnmanagedCluster, UnmanagedKind } from '../../found/found.ts'
 import { kinds } from '../../found/kinds.ts'
 import type { Clients } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
@@ -13,8 +13,8 @@ import { labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 
 /** A cluster that etcd-deploy has not set up, and the controller of a person who wants to adopt it. */
-export interface FoundSite {
-  found: FoundCluster
+export interface UnmanagedSite {
+  found: UnmanagedCluster
   clients: Clients
   /** Runs the program beside the inventory, with `--json`. */
   run(command: string, ...args: string[]): Promise<Run>
@@ -39,15 +39,15 @@ export interface FoundSite {
 const oneAtATime = pLimit(1)
 
 /** Resets the hosts and sets up a cluster of this kind on them. */
-export async function foundSite(kind: string | FoundKind, hosts: readonly NodeName[]): Promise<FoundSite> {
+export async function unmanagedSite(kind: string | UnmanagedKind, hosts: readonly NodeName[]): Promise<UnmanagedSite> {
   await oneAtATime(() => labReset([...hosts]))
-  const found = await (typeof kind === 'string' ? kinds[kind] : kind)?.build(hosts)
-  if (found === undefined) throw new Error(`test/found has no kind ${JSON.stringify(kind)}`)
-  return siteOf(found, hosts)
+  const unmanagedCluster = await (typeof kind === 'string' ? kinds[kind] : kind)?.build(hosts)
+  if (unmanagedCluster === undefined) throw new Error(`test/found has no kind ${JSON.stringify(kind)}`)
+  return siteOf(unmanagedCluster, hosts)
 }
 
 /** The controller for a cluster that already runs on the hosts. */
-export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSite {
+export function siteOf(unmanagedCluster: UnmanagedCluster, hosts: readonly NodeName[]): UnmanagedSite {
   const folder = mkdtempSync(join(tmpdir(), 'adopt-'))
   const file = join(folder, 'inventory.ts')
   mkdirSync(join(folder, '.ssh'))
@@ -61,7 +61,7 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
   }
   const env = { ...offline, HOME: folder, XDG_STATE_HOME: join(folder, 'state'), SSH_AUTH_SOCK: undefined }
   let program: string | undefined
-  const run: FoundSite['run'] = (command, ...args) =>
+  const run: UnmanagedSite['run'] = (command, ...args) =>
     runEtcdDeploy([...command.split(' '), ...args, '--json'], {
       cwd: folder,
       env,
@@ -70,8 +70,8 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
     })
   const inventory = (): string => readFileSync(file, 'utf8')
   return {
-    found,
-    clients: clientsOf(found, hosts),
+    found: unmanagedCluster,
+    clients: clientsOf(unmanagedCluster, hosts),
     run,
     runKilled: (killAfter, ...args) =>
       runEtcdDeploy([...args, '--json'], { cwd: folder, env, timeoutMs: 400_000, killAfter }),
@@ -80,7 +80,7 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
     useProgram: (path) => void (program = path),
     async look(...args) {
       rmSync(file, { force: true })
-      const ended = await run('adopt', labHost(hosts[0] ?? 'node1').address, '--key', stateFiles.key, ...args)
+      const ended = await run('adopt', labHost(hosts[0] ?? 'node1').address, '--ssh-key', stateFiles.key, ...args)
       if (ended.code !== 0) return { run: ended, answer: undefined }
       const answer = JSON.parse(ended.stdout) as AdoptJson
       if (args.includes('--binaries')) return { run: ended, answer }
@@ -105,7 +105,7 @@ export function siteOf(found: FoundCluster, hosts: readonly NodeName[]): FoundSi
   }
 }
 
-function clientsOf({ endpoints, tls }: FoundCluster, hosts: readonly NodeName[]): Clients {
+function clientsOf({ endpoints, tls }: UnmanagedCluster, hosts: readonly NodeName[]): Clients {
   const read = (path: string): string => readFileSync(path, 'utf8')
   return {
     endpoints: endpoints.map((url, index) => ({ name: hosts[index] ?? url, url })),

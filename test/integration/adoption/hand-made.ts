@@ -1,5 +1,7 @@
 import { installRelease, writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { fetchTarball } from '../support/site.ts'
+import type { UnmanagedSite } from './found-site.ts'
 
 export const handMadeVersion = '3.5.30'
 
@@ -12,6 +14,12 @@ export async function prepareHosts(hosts: readonly NodeName[]): Promise<void> {
       await hostOutput(host, 'useradd --system etcd && install -d -o etcd -m 700 /var/lib/etcd')
     }),
   )
+}
+
+/** Adds the lab's copy of the release to the inventory that `adopt` has written, as the hosts cannot download it. */
+export async function useLabRelease(site: UnmanagedSite): Promise<void> {
+  const binaries = `  binaries: { file: ${JSON.stringify(await fetchTarball(handMadeVersion))} },\n})\n`
+  site.edit((text) => text.replace(/\}\)\n$/, () => binaries))
 }
 
 /** The flags of a member without peers and without TLS. */

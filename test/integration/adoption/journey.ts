@@ -7,7 +7,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectDone, notesOf, summaryOf } from '../support/run-events.ts'
-import { foundSite, type FoundSite } from './found-site.ts'
+import { unmanagedSite, type UnmanagedSite } from './found-site.ts'
 
 export interface Journey {
   /** A name in test/found/kinds.ts. */
@@ -25,7 +25,7 @@ export interface Journey {
   /** The exit code of `member list` before the conversion. */
   listCode?: number
   /** Defines further tests for the converted cluster. */
-  later?: (site: () => FoundSite, hosts: Hosts) => void
+  later?: (site: () => UnmanagedSite, hosts: Hosts) => void
 }
 
 export type Hosts = readonly [NodeName, ...NodeName[]]
@@ -46,20 +46,20 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
   const yes = ['--yes', ...(keepsQuorum ? [] : ['--allow-downtime'])]
   const convert = [...yes, ...(changesAccess ? ['--allow-access-changes'] : [])]
   const observed = keepsQuorum ? whileClientsWrite : betweenWriteAndRead
-  const expectSettled = changesAccess ? expectOnlyKeyMissing : (site: FoundSite) => expectDone(site.run('status'))
+  const expectSettled = changesAccess ? expectOnlyKeyMissing : (site: UnmanagedSite) => expectDone(site.run('status'))
 
   describe(kind, { concurrent: false, timeout: 400_000 }, () => {
-    let site: FoundSite
+    let site: UnmanagedSite
     let members: Member[]
 
     beforeAll(async () => {
-      site = await foundSite(kind, hosts)
+      site = await unmanagedSite(kind, hosts)
     })
 
     afterAll(() => site.remove())
 
     test('adopt writes an inventory with which status works at once, and changes nothing on the hosts', async () => {
-      const before = await filesOf(hosts)
+      const before = await readHostFiles(hosts)
       const { run, answer } = await site.look(...flags)
       expect(run.code, run.stdout + run.stderr).toBe(0)
       expect(answer?.members).toHaveLength(hosts.length)
@@ -69,8 +69,8 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
         run.stdout,
       ).toBe(changesAccess)
       await expectDone(site.run('status'))
-      members = await membersOf(site, listCode)
-      expect(await filesOf(hosts)).toEqual(before)
+      members = await readMembers(site, listCode)
+      expect(await readHostFiles(hosts)).toEqual(before)
     })
 
     test('adopt --convert changes one member after the other', async () => {
@@ -79,7 +79,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
       )
       if (usesBackup) expect(notesOf(run)).toMatch(/snapshot saved on \S+: \/var\/backups\//)
       const ids = idsOf(members)
-      members = await membersOf(site)
+      members = await readMembers(site)
       expect(idsOf(members)).toEqual(ids)
       await expectDone(site.run('plan --detailed-exitcode'))
       if (isShortLived) {
@@ -99,7 +99,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
           return site.run('adopt --convert', ...convert)
         })
         expect(summaryOf(again).restarted).toEqual([name])
-        expect(idsOf(await membersOf(site))).toEqual(idsOf(members))
+        expect(idsOf(await readMembers(site))).toEqual(idsOf(members))
       })
 
     later?.(() => site, hosts)
@@ -107,7 +107,7 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
 }
 
 /** Without the key of the CA, `status` asks for a new CA. Nothing else may need a person. */
-async function expectOnlyKeyMissing(site: FoundSite): Promise<void> {
+async function expectOnlyKeyMissing(site: UnmanagedSite): Promise<void> {
   const { stdout } = await site.run('status')
   const { warnings, ...rest } = JSON.parse(stdout) as ClusterStatus
   expect(
@@ -122,7 +122,7 @@ async function expectOnlyKeyMissing(site: FoundSite): Promise<void> {
   })
 }
 
-async function whileClientsWrite(site: FoundSite, work: () => Promise<Run>): Promise<Run> {
+async function whileClientsWrite(site: UnmanagedSite, work: () => Promise<Run>): Promise<Run> {
   const recorder = await startRecorder({ ...site.clients, writers: 2 })
   try {
     const run = await work()
@@ -135,7 +135,7 @@ async function whileClientsWrite(site: FoundSite, work: () => Promise<Run>): Pro
 }
 
 /** For clusters that are down while a member restarts: the same client must find its data at each member afterwards. */
-async function betweenWriteAndRead({ clients }: FoundSite, work: () => Promise<Run>): Promise<Run> {
+async function betweenWriteAndRead({ clients }: UnmanagedSite, work: () => Promise<Run>): Promise<Run> {
   const value = new Date().toISOString()
   const writer = etcdApi(clients.endpoints[0]?.url ?? '', clients.tls)
   await writer.put('kept', value, 20_000).finally(() => writer.close())
@@ -158,13 +158,13 @@ function idsOf(members: readonly Member[]): string[] {
   return members.map(({ id }) => id).toSorted()
 }
 
-async function membersOf(site: FoundSite, exitCode = 0): Promise<Member[]> {
+async function readMembers(site: UnmanagedSite, exitCode = 0): Promise<Member[]> {
   const { code, stdout, stderr } = await site.run('member list')
   expect(code, stdout + stderr).toBe(exitCode)
   return (JSON.parse(stdout) as { members: Member[] }).members
 }
 /** Lists all files but those that change by themselves, and the processes of etcd. */
-async function filesOf(hosts: readonly NodeName[]): Promise<string[]> {
+async function readHostFiles(hosts: readonly NodeName[]): Promise<string[]> {
   return Promise.all(
     hosts.map((host) =>
       hostOutput(

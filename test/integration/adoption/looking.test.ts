@@ -5,13 +5,13 @@ import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, stateFiles } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { expectDone } from '../support/run-events.ts'
-import { siteOf, type FoundSite } from './found-site.ts'
+import { siteOf, type UnmanagedSite } from './found-site.ts'
 import { handMadeVersion, prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
 
 const host = 'node1'
 
 describe('adopt ADDRESS', { timeout: 200_000 }, () => {
-  let site: FoundSite
+  let site: UnmanagedSite
   let ca: OpensslCa
   let snapshots = 0
   const secure = `/usr/local/bin/etcd ${singleMemberFlags(host, 'https')}`
@@ -103,7 +103,14 @@ describe('adopt ADDRESS', { timeout: 200_000 }, () => {
     await writeFiles(host, { [dropIn]: `[Unit]\nOnFailure=alert.service\n[Service]\n${lines}` })
     await hostOutput(host, 'systemctl daemon-reload')
     const { members, obstacles } = await look(labHost('node4').address)
-    const printed = await site.runPlain('adopt', labHost(host).address, '--key', stateFiles.key, '--output', 'plain.ts')
+    const printed = await site.runPlain(
+      'adopt',
+      labHost(host).address,
+      '--ssh-key',
+      stateFiles.key,
+      '--out',
+      'plain.ts',
+    )
     await hostOutput(host, `rm ${dropIn}; systemctl daemon-reload`)
     expect(members[0]?.tuning).toEqual(['MemoryMax=2G', 'Nice=5', 'OOMScoreAdjust=-999'])
     expect(printed.stderr).toContain('the new unit will not run OnFailure=alert.service')

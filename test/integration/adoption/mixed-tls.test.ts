@@ -5,7 +5,7 @@ import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { expectDone, summaryOf } from '../support/run-events.ts'
-import { siteOf, type FoundSite } from './found-site.ts'
+import { siteOf, type UnmanagedSite } from './found-site.ts'
 import { prepareHosts, runUnit, untilSucceeds } from './hand-made.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
@@ -14,7 +14,7 @@ const peerUrl = (host: NodeName, scheme: string): string => `${scheme}://${labHo
 
 /** Follows the steps that the obstacles name, on a cluster that keeps its quorum. */
 describe('from auto-tls to a conversion', { timeout: 200_000 }, () => {
-  let site: FoundSite
+  let site: UnmanagedSite
   let settings: Record<string, string> = { AUTO_TLS: 'true', PEER_AUTO_TLS: 'true' }
   let peerScheme = 'https'
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, labHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
-import { siteOf, type FoundSite } from './found-site.ts'
+import { siteOf, type UnmanagedSite } from './found-site.ts'
 import { prepareHosts, runUnit } from './hand-made.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -12,7 +12,7 @@ const peerUrl = (host: NodeName): string => `http://${inVpn(host)}:2380`
 const yes = ['--yes', '--no-snapshot']
 
 describe('members that share /data with another service, and whose peers use a VPN', { timeout: 200_000 }, () => {
-  let site: FoundSite
+  let site: UnmanagedSite
 
   beforeAll(async () => {
     await prepareHosts(hosts)

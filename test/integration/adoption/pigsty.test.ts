@@ -8,7 +8,7 @@ import { pigstyRootPassword, pigstyUser } from '../../found/kinds/pigsty.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { expectNoLoans } from '../login/passwords.ts'
 import { expectDone } from '../support/run-events.ts'
-import { foundSite, type FoundSite } from './found-site.ts'
+import { unmanagedSite, type UnmanagedSite } from './found-site.ts'
 
 const hosts: NodeName[] = ['node1']
 const yes = ['--yes', '--allow-downtime']
@@ -18,10 +18,10 @@ const asUser = `/usr/bin/etcdctl --endpoints https://127.0.0.1:2379 ${tls} --use
 describe('a cluster like that of Pigsty, whose users log in by password', { timeout: 400_000 }, () => {
   const folder = mkdtempSync(join(tmpdir(), 'root-password-'))
   const file = join(folder, 'password')
-  let site: FoundSite
+  let site: UnmanagedSite
 
   beforeAll(async () => {
-    site = await foundSite('pigsty', hosts)
+    site = await unmanagedSite('pigsty', hosts)
   })
   afterAll(() => {
     site.remove()

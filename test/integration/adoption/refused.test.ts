@@ -1,13 +1,13 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 
-import { givenCas } from '#features/adoption/conversion/given-cas.ts'
+import { readProvidedCas } from '#features/adoption/conversion/given-cas.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
 import { writeFiles } from '../../found/on-hosts.ts'
 import { untilAnswering } from '../../found/until-answering.ts'
 import { labHost, onHost } from '../../lab/lab.ts'
 import { problemText } from '../support/run-events.ts'
-import { foundSite } from './found-site.ts'
+import { unmanagedSite } from './found-site.ts'
 
 describe('adopt refuses', () => {
   test.each([
@@ -18,7 +18,7 @@ describe('adopt refuses', () => {
     ['tidb', [], /belongs to TiDB /],
     ['apisix', [], /belongs to a Docker network /],
   ])('%s, with the reason', async (kind, flags, reason) => {
-    const site = await foundSite(kind, ['node1'])
+    const site = await unmanagedSite(kind, ['node1'])
     const { run } = await site.look(...flags)
     site.remove()
     expect(run.code, run.stdout + run.stderr).toBe(3)
@@ -26,7 +26,7 @@ describe('adopt refuses', () => {
   })
 
   test('to convert containers that a person started, but shows them', async () => {
-    const site = await foundSite('docker-run', ['node1'])
+    const site = await unmanagedSite('docker-run', ['node1'])
     const { run, answer } = await site.look()
     expect(run.code, run.stdout + run.stderr).toBe(0)
     expect(answer?.obstacles.map(({ message }) => message)).toContain(
@@ -42,10 +42,10 @@ describe('adopt refuses', () => {
 
   test('to convert healthy members whose peer certificates have expired', async () => {
     const hosts = ['node1', 'node2', 'node3'] as const
-    const site = await foundSite('cfssl', hosts)
+    const site = await unmanagedSite('cfssl', hosts)
     onTestFinished(() => site.remove())
     const caCert = site.found.tls?.ca ?? ''
-    const [ca = expect.fail()] = await givenCas({ caCert, caKey: caCert.replace(/\.pem$/, '-key.pem') })
+    const [ca = expect.fail()] = await readProvidedCas({ caCert, caKey: caCert.replace(/\.pem$/, '-key.pem') })
     const installPeerCertificates = async (days: number): Promise<void> => {
       const names = sansOf(hosts.map((host) => labHost(host).address))
       const about = { kind: 'peer', cn: 'peer', subject: {}, key: 'ecdsa-p256' } as const

@@ -5,14 +5,15 @@ import { join } from 'node:path'
 import { afterAll, describe, expect, test, type TestContext } from 'vitest'
 
 import { readCertificate } from '#pki/certificate.ts'
-import type { FoundKind } from '../../found/found.ts'
+import type { UnmanagedKind } from '../../found/found.ts'
 import { copyFiles, installRelease, startUnit, writeFiles } from '../../found/on-hosts.ts'
 import { newOpensslCa, type OpensslCa } from '../../found/openssl-ca.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
-import { foundSite, type FoundSite } from './found-site.ts'
+import { unmanagedSite, type UnmanagedSite } from './found-site.ts'
 
 const alone = ['--yes', '--allow-downtime', '--no-snapshot']
 const ssl = '/etc/etcd/ssl'
@@ -62,7 +63,7 @@ describe('a converted member equals the found one', { concurrent: true, timeout:
         `--listen-client-urls https://${address}:2379 --advertise-client-urls https://0.0.0.0:2379`,
         `--cert-file ${ssl}/etcd.crt --key-file ${ssl}/etcd.key --ca-file ${ssl}/ca.crt`,
       ]
-      const site = await oneMember(context, host, '3.3.25', flags, async () => {
+      const site = await oneMember(context, host, labRelease['3.3'], flags, async () => {
         const ca = await newOpensslCa('/CN=found CA', 800)
         await installCertificates(host, ca, [address, 'localhost'])
       })
@@ -89,7 +90,7 @@ describe('a converted member equals the found one', { concurrent: true, timeout:
     'without a download the running programs are copied, and a release replaces them later',
     { concurrent: false },
     async ({ onTestFinished }) => {
-      const site = await foundSite('guide', [host])
+      const site = await unmanagedSite('guide', [host])
       onTestFinished(() => site.remove())
       const tuned = '/etc/systemd/system/etcd.service.d'
       await hostOutput(
@@ -129,7 +130,7 @@ describe('three members', { concurrent: true, timeout: 400_000 }, () => {
   test('a cluster of a role, with a dead member, converts with no difference', async ({ onTestFinished }) => {
     const hosts = ['node1', 'node2', 'node3'] as const
     const ca = await newOpensslCa('/CN=found CA', 800)
-    const site = await foundSite(role(ca), hosts)
+    const site = await unmanagedSite(role(ca), hosts)
     onTestFinished(() => site.remove())
     const before = await sockets('node1')
     await hostOutput('node3', 'systemctl disable --now etcd; rm -r /var/lib/etcd /etc/systemd/system/etcd.service')
@@ -166,7 +167,7 @@ async function expectSameClients(): Promise<void> {
 }
 
 /** Has the habits of several Ansible roles at once. */
-function role(ca: OpensslCa): FoundKind {
+function role(ca: OpensslCa): UnmanagedKind {
   return {
     async build(hosts) {
       const client = (name: string) => ca.issue(name, { subject: `/CN=${name}`, usage: 'clientAuth', days: 400 })
@@ -214,14 +215,14 @@ async function oneMember(
   version: string,
   flags: readonly string[],
   prepare?: () => Promise<void>,
-): Promise<FoundSite> {
-  const build: FoundKind['build'] = async () => {
+): Promise<UnmanagedSite> {
+  const build: UnmanagedKind['build'] = async () => {
     await installRelease(host, version, '/usr/local/bin')
     await prepare?.()
     await runEtcd(host, flags)
     return { endpoints: [] }
   }
-  const site = await foundSite({ build }, [host])
+  const site = await unmanagedSite({ build }, [host])
   onTestFinished(() => site.remove())
   return site
 }

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { printed, writeFiles } from '../../found/on-hosts.ts'
 import { hostOutput, killHost, labHost, startHost } from '../../lab/lab.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
-import { siteOf, type FoundSite } from './found-site.ts'
+import { siteOf, type UnmanagedSite } from './found-site.ts'
 import { prepareHosts, runUnit, singleMemberFlags, untilSucceeds } from './hand-made.ts'
 
 const host = 'node1'
@@ -18,7 +18,7 @@ const dependents = { requires: 'Requires', binds: 'BindsTo', part: 'PartOf', req
 const tied = [...Object.keys(dependents), 'indirect', 'sidecar'].join(' ')
 
 describe('the host around an adopted etcd', { timeout: 240_000 }, () => {
-  let site: FoundSite
+  let site: UnmanagedSite
   const convert = () => site.run('adopt --convert --no-snapshot', ...yes)
   const processes = (units: string) => hostOutput(host, `systemctl show -p Id -p MainPID -p ActiveState ${units}`)
   const serves = () => untilSucceeds(host, 'etcdctl get key --command-timeout=1s')
@@ -164,7 +164,7 @@ describe('the host around an adopted etcd', { timeout: 240_000 }, () => {
   }
 })
 
-async function withDropIn<T>(site: FoundSite, lines: readonly string[], work: () => Promise<T>): Promise<T> {
+async function withDropIn<T>(site: UnmanagedSite, lines: readonly string[], work: () => Promise<T>): Promise<T> {
   const before = site.inventory()
   site.edit((text) => text.replace('service: {', () => `service: { dropIn: ${JSON.stringify(lines)},`))
   try {

@@ -8,7 +8,7 @@ import { expectAccepted } from '../support/expect-accepted.ts'
 import { hideHosts, untilLeaderless } from '../support/lost-hosts.ts'
 import { eventText, expectDone, problemsOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf, tlsOf } from '../support/store.ts'
+import { openSiteStore, loadClientTls } from '../support/store.ts'
 
 // The second test continues with the cluster that the first one has recovered.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -37,16 +37,16 @@ test('without pki/ and without quorum, the last survivor is enough to recover', 
   const agreed = [...convert, '--allow-access-changes']
   expect(problemsOf(await blank.run(agreed))).toMatchObject([{ code: 'ca-unconfirmed', exitCode: 3 }])
   const ca = join(blank.folder, 'ca.crt')
-  writeFileSync(ca, (await tlsOf(lost, 'app')).ca)
+  writeFileSync(ca, (await loadClientTls(lost, 'app')).ca)
   expect(problemText(await blank.run([...convert, '--ca-cert', ca]))).toContain('only node1 could be read')
   await expectUnfinished([...agreed, '--ca-cert', ca])
   await expectDone(blank.run(['recover', '--gone', dead.join(','), '--yes']))
-  await expectAccepted(['node1'], await tlsOf(lost, 'app'))
+  await expectAccepted(['node1'], await loadClientTls(lost, 'app'))
   expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 })
 
 test('without pki/ and with an expired certificate, the rotation brings the cluster back', long, async () => {
-  const store = await storeOf(lost)
+  const store = await openSiteStore(lost)
   const { dnsNames, ipAddresses } = store.leaf('node1', 'server')?.certificate ?? expect.fail()
   const expired = { subject: {}, key: 'ecdsa-p256', notBefore: new Date(Date.now() - 86_460_000), days: 1 } as const
   const [leaf] = await store.issue([{ ...expired, name: 'node1', kind: 'server', cn: 'node1', dnsNames, ipAddresses }])

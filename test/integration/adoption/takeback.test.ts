@@ -4,15 +4,17 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import type { AdoptJson } from '#features/adoption/report.ts'
+import { worded } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
-import { eventText, expectDone, problemsOf, problemText, stoppedMembers } from '../support/run-events.ts'
-import { newSite, tarballOf, type Site } from '../support/site.ts'
-import { clientFile, storeOf, tlsOf } from '../support/store.ts'
+import { eventText, expectDone, expectProblem, problemText, problemsOf, stoppedMembers } from '../support/run-events.ts'
+import { newSite, fetchTarball, type Site } from '../support/site.ts'
+import { clientFile, openSiteStore, loadClientTls } from '../support/store.ts'
 
 // The tests depend on each other: each controller takes the cluster from the one before.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -45,7 +47,7 @@ beforeAll(async () => {
   await expectDone(first.run('up', { env }))
   old = await newSite({ ...described, from: first })
   blank = await newSite(described)
-  ;[app, left] = [await tlsOf(first, 'app'), await tlsOf(first, 'left')]
+  ;[app, left] = [await loadClientTls(first, 'app'), await loadClientTls(first, 'left')]
   for (const command of ['rotate-certs', ['certs revoke', 'left'], ['auth rotate-key', '--yes']])
     await expectDone(first.run(command, { env }))
 }, 400_000)
@@ -74,14 +76,14 @@ test('with an old pki/, the CA and the revocation stay, and no member restarts',
 test('the colleague with the other pki/ learns who has taken the cluster', async () => {
   const run = await first.run('rotate-certs')
   expect(run.code).toBe(3)
-  expect(problemText(run)).toMatch(/has taken the cluster back with another pki\//)
+  expectProblem(run, { code: 'pki-outdated', ...worded(/taken the cluster back/) })
 })
 
 test('with only SSH, adopt writes the inventory again, and lists what it lacks', async () => {
   rmSync(blank.file)
   mkdirSync(join(blank.folder, '.ssh'))
   copyFileSync(stateFiles.knownHosts, join(blank.folder, '.ssh/known_hosts'))
-  const login = ['--ssh-user', 'deploy', '--ssh-key', stateFiles.key, '--binaries', await tarballOf('3.6.18')]
+  const login = ['--ssh-user', 'deploy', '--ssh-key', stateFiles.key, '--binaries', await fetchTarball(usualRelease)]
   blank.env['HOME'] = blank.folder
   const run = await runEtcdDeploy(['adopt', labHost('node2').address, ...login, '--json'], {
     cwd: blank.folder,
@@ -107,7 +109,7 @@ test('without pki/, a new CA needs consent, and a killed run resumes while the o
     return blank.run(convert)
   })
   expect(run.code, eventText(run)).toBe(0)
-  expect((await storeOf(blank)).trusted).toHaveLength(3)
+  expect((await openSiteStore(blank)).trusted).toHaveLength(3)
   expect((await blank.run('status')).stdout).toContain('pki/ lacks the key of the CA')
   await expectAccepted(hosts, app)
   await expectRefused(hosts, left)
@@ -125,12 +127,12 @@ test('the written inventory changes nothing on the hosts, and backups and the jo
 
 test('the usual rotation ends the lost CAs', long, async () => {
   await expectDone(runEtcdDeploy(['certs', 'issue', 'app'], { cwd: blank.folder, env: blank.env, timeoutMs: 60_000 }))
-  await expectAccepted(hosts, await tlsOf(blank, 'app'))
+  await expectAccepted(hosts, await loadClientTls(blank, 'app'))
   await expectDone(blank.run(['rotate-certs', '--ca', '--no-snapshot']))
   await expectDone(blank.run(['rotate-certs', '--ca', '--continue']))
   await expectAccepted(hosts, { ...app, ca: clientFile(blank, 'ca.crt') })
   await expectDone(blank.run(['rotate-certs', '--ca', '--continue']))
-  await expectAccepted(hosts, await tlsOf(blank, 'app'))
+  await expectAccepted(hosts, await loadClientTls(blank, 'app'))
   await expectRefused(hosts, { ...app, ca: clientFile(blank, 'ca.crt') })
 })
 

@@ -4,7 +4,7 @@ import { kubeadmProgram } from '../../found/kubeadm-program.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
-import type { FoundSite } from './found-site.ts'
+import type { UnmanagedSite } from './found-site.ts'
 import type { Hosts } from './journey.ts'
 import { testAdoptions, type Adoption } from './side-by-side.ts'
 
@@ -21,7 +21,7 @@ testAdoptions([
   ...cases<Adoption>([], [{ kind: 'kubeadm', members: 3, isShortLived: true, later: afterKubeadm }]),
 ])
 
-function afterDebian(site: () => FoundSite, [host]: Hosts): void {
+function afterDebian(site: () => UnmanagedSite, [host]: Hosts): void {
   const apt = (command: string) => site().found.later?.[`apt ${command}`]?.(host)
 
   test('apt refuses to purge the package', async () => {
@@ -45,7 +45,7 @@ function afterDebian(site: () => FoundSite, [host]: Hosts): void {
   })
 }
 
-function afterKubespray(site: () => FoundSite, [host]: Hosts): void {
+function afterKubespray(site: () => UnmanagedSite, [host]: Hosts): void {
   test('a later run of kubespray starts its unit again, which cannot use the data beside the member', async () => {
     await site().found.later?.['kubespray run']?.(host)
     expect((await onHost(host, 'systemctl is-active etcd')).stdout).not.toBe('active\n')
@@ -53,7 +53,7 @@ function afterKubespray(site: () => FoundSite, [host]: Hosts): void {
   })
 }
 
-function afterEtcdadm(site: () => FoundSite): void {
+function afterEtcdadm(site: () => UnmanagedSite): void {
   test('its random token does not become the name of the cluster', () => {
     expect(site().inventory()).toContain("cluster: 'main'")
   })
@@ -72,7 +72,7 @@ function afterEtcdadm(site: () => FoundSite): void {
   })
 }
 
-function afterKubeadm(site: () => FoundSite, hosts: Hosts): void {
+function afterKubeadm(site: () => UnmanagedSite, hosts: Hosts): void {
   test('the kube-apiserver of each host reaches its member as before', async () => {
     const pki = '/etc/kubernetes/pki'
     const identity = `--cacert ${pki}/etcd/ca.crt --cert ${pki}/apiserver-etcd-client.crt --key ${pki}/apiserver-etcd-client.key`
@@ -93,7 +93,7 @@ function afterKubeadm(site: () => FoundSite, hosts: Hosts): void {
 }
 
 /** etcd notices a deletion within 30 s, and exits. cluster/deleted-data.test.ts tests the time before that. */
-async function expectDataGone(site: FoundSite): Promise<void> {
+async function expectDataGone(site: UnmanagedSite): Promise<void> {
   const status = async (): Promise<string> => (await site.run('status')).stdout
   await expect.poll(status, { timeout: 90_000, interval: 5000 }).toContain('"code":"data-missing"')
 }

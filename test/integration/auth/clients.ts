@@ -19,7 +19,12 @@ export async function putByCertificate(host: NodeName, tls: Tls, key: string): P
 }
 
 /** Logs in at the JSON gateway, as Patroni and APISIX do. Returns undefined if the login is refused. */
-export async function tokenOf(host: NodeName, tls: Tls, name: string, password: string): Promise<string | undefined> {
+export async function fetchToken(
+  host: NodeName,
+  tls: Tls,
+  name: string,
+  password: string,
+): Promise<string | undefined> {
   const answer = await post(host, tls, 'auth/authenticate', { name, password })
   return (JSON.parse(answer.text) as { token?: string }).token
 }
@@ -47,7 +52,7 @@ function post(
   const options = { method: 'POST', ...tls, headers, agent: false, signal: AbortSignal.timeout(20_000) }
   return new Promise((resolve, reject) => {
     request(`https://${labHost(host).address}:2379/v3/${path}`, options, (answer) => {
-      text(answer).then((whole) => resolve({ isOk: answer.statusCode === 200, text: whole }), reject)
+      text(answer).then((responseText) => resolve({ isOk: answer.statusCode === 200, text: responseText }), reject)
     })
       .on('error', reject)
       .end(JSON.stringify(body))

@@ -10,13 +10,13 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { clientWarnings } from '../clients/verdicts.ts'
 import { warningsOf } from '../support/backups.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { loadClients } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { admittingAtPeerPort } from '../support/peer-port.ts'
 import { eventsOf, eventText, expectDone, problemsOf, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { tlsOf } from '../support/store.ts'
-import { listUsersByToken, putByCertificate, putByToken, tokenOf } from './clients.ts'
+import { loadClientTls } from '../support/store.ts'
+import { listUsersByToken, putByCertificate, putByToken, fetchToken } from './clients.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const password = 'Pa55word-of-db'
@@ -27,7 +27,7 @@ let adminToken: string | undefined
 afterAll(() => site.remove())
 
 async function putsWithToken(): Promise<string[]> {
-  const db = await tlsOf(site, 'db')
+  const db = await loadClientTls(site, 'db')
   return Promise.all(hosts.map((host) => putByToken(host, db, token, '/service/x')))
 }
 
@@ -39,11 +39,11 @@ test('up creates the users of a running cluster, but restarts no member and leav
   const run = await site.run('up')
   expect([run.code, summaryOf(run).restarted], eventText(run)).toEqual([0, []])
   expect(eventsOf(run, 'warning').map(({ code }) => code)).toContain('auth-off')
-  expect(await putByCertificate('node1', await tlsOf(site, 'forgotten'), '/any')).toBe('ok')
+  expect(await putByCertificate('node1', await loadClientTls(site, 'forgotten'), '/any')).toBe('ok')
 })
 
 test('auth enable lists the client without a user and the connected addresses, and asks', async () => {
-  const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 1 })
+  const recorder = await startRecorder({ ...(await loadClients(site)), writers: 1 })
   const run = await site.run('auth enable').finally(() => recorder.abandon())
   expect([run.code, summaryOf(run).changed], eventText(run)).toEqual([3, []])
   const listed = eventsOf(run, 'warning').filter(({ code }) => code === 'client-without-login')
@@ -52,14 +52,14 @@ test('auth enable lists the client without a user and the connected addresses, a
 })
 
 test('auth enable loses no write, and then clients have only their keys, and not the peer port', async () => {
-  const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 2 })
+  const recorder = await startRecorder({ ...(await loadClients(site)), writers: 2 })
   const run = await site.run(['auth enable', '--yes'])
   const report = await recorder.stop()
   expect(run.code, eventText(run)).toBe(0)
   expectUnharmed(report)
   expect(stoppedMembers(run).toSorted()).toEqual(hosts)
-  const [db, forgotten] = [await tlsOf(site, 'db'), await tlsOf(site, 'forgotten')]
-  token = await tokenOf('node1', db, 'db', password)
+  const [db, forgotten] = [await loadClientTls(site, 'db'), await loadClientTls(site, 'forgotten')]
+  token = await fetchToken('node1', db, 'db', password)
   expect(await putByToken('node2', db, token, '/other')).toContain('permission denied')
   expect(await putByCertificate('node1', forgotten, '/any')).toContain('permission denied')
   for (const client of [db, forgotten]) expect(await admittingAtPeerPort(hosts, client)).toEqual([])
@@ -79,15 +79,16 @@ test('a new password leaves the token of an administrator valid, and plan and up
   site.env['ADMIN_PASSWORD'] = 'first-of-admin'
   const advice = /earlier logins of admin:.*\n.*etcd-deploy auth rotate-key/
   expect(warningsOf(await site.run('up'))).not.toMatch(advice)
-  const db = await tlsOf(site, 'db')
-  adminToken = await tokenOf('node1', db, 'admin', 'first-of-admin')
+  const db = await loadClientTls(site, 'db')
+  adminToken = await fetchToken('node1', db, 'admin', 'first-of-admin')
   site.env['ADMIN_PASSWORD'] = 'second-of-admin'
-  for (const command of ['plan', 'up']) expect(warningsOf(await site.run(command))).toMatch(advice)
+  for (const command of ['plan', ['up', '--yes']]) expect(warningsOf(await site.run(command))).toMatch(advice)
   expect(await listUsersByToken('node2', db, adminToken)).toBe('ok')
 
   // Only a login shows a password that was changed by hand.
   await hostOutput('node1', 'etcdctl user passwd admin --interactive=false', 'third-of-admin\n')
-  expect(warningsOf(await site.run('auth enable'))).toMatch(advice)
+  expect(problemsOf(await site.run('auth enable'))).toMatchObject([{ code: 'input-needed' }])
+  expect(warningsOf(await site.run(['auth enable', '--yes']))).toMatch(advice)
 })
 
 test('auth rotate-key ends all logins, and is the way out if pki/ lacks the key', async () => {
@@ -95,9 +96,9 @@ test('auth rotate-key ends all logins, and is the way out if pki/ lacks the key'
   expect(problemsOf(await site.run('up'))).toMatchObject([{ code: 'token-key-unknown' }])
   site.edit({ auth: { ...site.inventory.auth, tokenTtl: '2d' } })
   await expectDone(site.run(['auth rotate-key', '--yes']))
-  expect(await listUsersByToken('node2', await tlsOf(site, 'db'), adminToken)).toContain('invalid auth token')
+  expect(await listUsersByToken('node2', await loadClientTls(site, 'db'), adminToken)).toContain('invalid auth token')
   expect(await putsWithToken()).toEqual(hosts.map(() => expect.stringContaining('invalid auth token')))
-  token = await tokenOf('node3', await tlsOf(site, 'db'), 'db', password)
+  token = await fetchToken('node3', await loadClientTls(site, 'db'), 'db', password)
   expect(await putsWithToken()).toEqual(['ok', 'ok', 'ok'])
   const { exp } = JSON.parse(Buffer.from(token?.split('.')[1] ?? '', 'base64url').toString()) as { exp: number }
   expect((exp - Date.now() / 1000) / 86_400).toBeCloseTo(2, 1)

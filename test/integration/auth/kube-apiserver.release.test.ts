@@ -1,15 +1,16 @@
 import { expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
-import { settingsFor } from '../clients/programs.ts'
+import { labRelease, newestRelease } from '../../lab/releases/versions.ts'
+import { readSettingsFor } from '../clients/programs.ts'
 import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { admittingAtPeerPort } from '../support/peer-port.ts'
-import { tlsOf } from '../support/store.ts'
+import { loadClientTls } from '../support/store.ts'
 
 const patience = { timeout: 180_000, interval: 2000 }
 
-test.runIf(canGetApiserver).each(['3.4.23', '3.7.5'])(
+test.runIf(canGetApiserver).each([labRelease['3.4'], newestRelease])(
   'with etcd %s, kube-apiserver logs in by its certificate, stores objects and compacts',
   { timeout: 900_000 },
   async (version) => {
@@ -22,7 +23,7 @@ test.runIf(canGetApiserver).each(['3.4.23', '3.7.5'])(
       auth: { users: { apiserver: { roles: ['root'] } } },
     })
     onTestFinished(() => site.remove())
-    await startApiserver('node1', `${await settingsFor(site, 'kube-apiserver')} --etcd-compaction-interval=3s`)
+    await startApiserver('node1', `${await readSettingsFor(site, 'kube-apiserver')} --etcd-compaction-interval=3s`)
     const create = () => askApiserver('node1', 'POST', '/api/v1/namespaces', { metadata: { name: 'stored' } })
     await expect.poll(async () => [201, 409].includes((await create()).status), patience).toBe(true)
     expect(await hostOutput('node1', 'etcdctl get --keys-only /registry/namespaces/stored')).toContain('stored')
@@ -30,6 +31,6 @@ test.runIf(canGetApiserver).each(['3.4.23', '3.7.5'])(
       .poll(async () => (await onHost('node1', 'etcdctl get x --rev 2')).stderr, patience)
       .toContain('compacted')
     expect(JSON.parse((await site.run('auth list')).stdout)).toMatchObject({ enabled: true })
-    expect(await admittingAtPeerPort(['node1'], await tlsOf(site, 'apiserver'))).toEqual([])
+    expect(await admittingAtPeerPort(['node1'], await loadClientTls(site, 'apiserver'))).toEqual([])
   },
 )

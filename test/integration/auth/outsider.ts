@@ -4,7 +4,7 @@ import { expect } from 'vitest'
 
 import type { Tls } from '../../instruments/grpc.ts'
 import type { NodeName } from '../../lab/lab.ts'
-import { putByToken, tokenOf } from './clients.ts'
+import { putByToken, fetchToken } from './clients.ts'
 
 export interface Outsider {
   /** Waits for one more refusal, stops, and expects that no request was served. */
@@ -25,7 +25,7 @@ export function pollAsOutsider(hosts: readonly NodeName[], tls: Tls, passwords: 
         else if (!/user name is empty|permission denied/.test(answer)) continue
         // A login is expensive, so it is tried at once after each start of the member, and then only now and then.
         for (const [user, password] of answers++ % 20 === 0 ? Object.entries(passwords) : [])
-          if ((await tokenOf(host, tls, user, password)) !== undefined) served.add(`${host} as ${user}`)
+          if ((await fetchToken(host, tls, user, password)) !== undefined) served.add(`${host} as ${user}`)
         refusals++
       } catch {
         answers = 0

@@ -9,8 +9,8 @@ import { long } from '../recovery/lost-quorum.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { tlsOf } from '../support/store.ts'
-import { putByToken, tokenOf } from './clients.ts'
+import { loadClientTls } from '../support/store.ts'
+import { putByToken, fetchToken } from './clients.ts'
 
 const users = { hand: { roles: ['root'], password: 'keep' as const }, db: { roles: ['root'], password: { env: 'DB' } } }
 const withPassword = { env: { DB: 'managed' } }
@@ -20,7 +20,7 @@ let tls: Tls
 const file = (name: string): string => join(site.folder, `${name}.db`)
 const isOpen = async (): Promise<boolean> => (await putByToken('node1', tls, undefined, 'key')) === 'ok'
 const logsIn = async (user: string, password: string): Promise<boolean> =>
-  (await tokenOf('node1', tls, user, password)) !== undefined
+  (await fetchToken('node1', tls, user, password)) !== undefined
 const warned = (run: Run, code: string): string[] =>
   eventsOf(run, 'warning').flatMap((each) => (each.code === code ? each.message : []))
 
@@ -34,7 +34,7 @@ async function restore(name: string, code: number, ...options: string[]): Promis
 // The tests depend on each other.
 beforeAll(async () => {
   site = await newCluster(['node1'], { tls: { clients: { app: { cn: false } } } })
-  tls = await tlsOf(site, 'app')
+  tls = await loadClientTls(site, 'app')
   await hostOutput('node1', 'etcdctl user add hand:first')
   await expectDone(site.run(['snapshot save', file('open')]))
 })
@@ -65,7 +65,7 @@ test('data from before auth enable does not open the cluster', long, async () =>
 test('after the loss of the host, only a password that pki/ knows to be current stays', long, async () => {
   site.remove()
   site = await newCluster(['node1'], { tls: { clients: { app: { cn: false } } } })
-  tls = await tlsOf(site, 'app')
+  tls = await loadClientTls(site, 'app')
   await hostOutput('node1', 'etcdctl user add hand:first')
   site.edit({ auth: { users } })
   await expectDone(site.run(['auth enable', '--yes', '--allow-downtime'], withPassword))

@@ -3,14 +3,15 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 import { hostOutput, onHost } from '../../lab/lab.ts'
-import { clusterOn, long } from '../recovery/lost-quorum.ts'
+import { labRelease, newestRelease } from '../../lab/releases/versions.ts'
+import { deployClusterOn, long } from '../recovery/lost-quorum.ts'
 import { expectDone } from '../support/run-events.ts'
 
-test.for(['3.3.25', '3.4.23', '3.5.37', '3.7.5'])(
+test.for([labRelease['3.3'], labRelease['3.4'], labRelease['3.5'], newestRelease])(
   'etcd %s works with the users that a restore has written',
   long,
   async (version) => {
-    const site = await clusterOn(['node1'], { version })
+    const site = await deployClusterOn(['node1'], { version })
     const file = join(site.folder, 'open.db')
     await hostOutput('node1', 'etcdctl user add db:old')
     await expectDone(site.run(['snapshot save', file]))

@@ -5,15 +5,16 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { Tls } from '../../instruments/grpc.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { loseHosts } from '../recovery/lost-quorum.ts'
 import { runUnit } from '../support/backups.ts'
 import { makeLarge } from '../support/large-database.ts'
 import { killAfter } from '../support/restores.ts'
 import { eventsOf, eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { tlsOf } from '../support/store.ts'
+import { loadClientTls } from '../support/store.ts'
 import { cases } from '../support/tier.ts'
-import { listUsersByToken, putByToken, tokenOf } from './clients.ts'
+import { listUsersByToken, putByToken, fetchToken } from './clients.ts'
 import { pollAsOutsider } from './outsider.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -24,7 +25,7 @@ const patient = { timeoutMs: 400_000 }
 const outdated = { env: { DB_PASSWORD: leaked } }
 const onAll = (command: string): Promise<string[]> => Promise.all(hosts.map((host) => hostOutput(host, command)))
 
-describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
+describe.each(cases([usualRelease], [labRelease['3.5'], newestRelease]))(
   'old users and passwords in %s',
   { timeout: 500_000 },
   (version) => {
@@ -32,7 +33,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
     let tls: Tls
     const file = (name: string): string => join(site.folder, `${name}.db`)
     const put = async (password: string, key = '/service/x', host: NodeName = 'node1'): Promise<string> =>
-      putByToken(host, tls, await tokenOf(host, tls, 'db', password), key)
+      putByToken(host, tls, await fetchToken(host, tls, 'db', password), key)
 
     async function closedDuring(work: () => Promise<Run>, code: number): Promise<Run> {
       const outsider = pollAsOutsider(hosts, tls, { db: leaked, gone: leaked })
@@ -51,7 +52,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
       site = await newSite({ nodes: hosts, version, tls: { clients: { db: { cn: false } } }, auth, ...keys })
       Object.assign(site.env, { PASSPHRASE: 'gulf-tidbit-overdue-snare-woven-clamp', DB_PASSWORD: leaked })
       await expectDone(site.run('up'))
-      tls = await tlsOf(site, 'db')
+      tls = await loadClientTls(site, 'db')
       await hostOutput('node1', 'etcdctl auth disable')
       await expectDone(site.run(['snapshot save', file('open')]))
       await expectDone(site.run('backup now'))
@@ -71,12 +72,12 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
           { code: 'password-replaced', message: expect.stringMatching(/ana@.* 20\d\d-/) },
         ])
       }
-      expect([await put(present), await tokenOf('node1', tls, 'db', leaked)]).toEqual(['ok', undefined])
+      expect([await put(present), await fetchToken('node1', tls, 'db', leaked)]).toEqual(['ok', undefined])
     })
 
     test('an open backup and its journal get the present users, and no earlier token works', async () => {
       await hostOutput('node1', 'etcdctl put later yes; etcdctl user add hand:made; etcdctl user grant-role hand root')
-      const token = await tokenOf('node1', tls, 'hand', 'made')
+      const token = await fetchToken('node1', tls, 'hand', 'made')
       // A timer may have saved a backup with the present users.
       await onAll(
         "systemctl stop etcd-backup.timer etcd-backup.service; find /var/backups -name '*Z-node?.db' -newer /run/open -delete",
@@ -87,7 +88,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
       expect(await hostOutput('node2', 'etcdctl get later --print-value-only')).toBe('yes\n')
       for (const host of hosts) expect(await put(present, '/app/x', host)).toBe('ok')
       expect(await put(present, '/other')).toContain('permission denied')
-      expect(await listUsersByToken('node1', tls, await tokenOf('node1', tls, 'hand', 'made'))).toBe('ok')
+      expect(await listUsersByToken('node1', tls, await fetchToken('node1', tls, 'hand', 'made'))).toBe('ok')
       expect(await listUsersByToken('node1', tls, token)).toContain('invalid auth token')
     })
 
@@ -106,7 +107,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
         return site.run(['snapshot restore', file('open')], patient)
       }, 4)
       expect(warningOf(run, 'user-locked')).toContain(' db')
-      for (const host of hosts) expect(await tokenOf(host, tls, 'db', present)).toBeUndefined()
+      for (const host of hosts) expect(await fetchToken(host, tls, 'db', present)).toBeUndefined()
       await expectDone(site.run('up'))
       expect(await put(present)).toBe('ok')
     })
@@ -120,7 +121,7 @@ describe.each(cases(['3.6.18'], ['3.5.37', '3.7.5']))(
         'systemctl stop etcd; cp -a /var/lib/etcd/member /var/lib/lagging; systemctl start etcd',
       )
       site.env['DB_PASSWORD'] = newest
-      await expectDone(site.run('up'))
+      await expectDone(site.run(['up', '--yes']))
       await loseHosts(['node2', 'node3'])
       await hostOutput(
         'node1',

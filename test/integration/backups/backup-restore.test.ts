@@ -9,6 +9,7 @@ import { expect, test } from 'vitest'
 import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
+import { labRelease, newestRelease } from '../../lab/releases/versions.ts'
 import { postponeTimer, warningsOf } from '../support/backups.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText } from '../support/run-events.ts'
@@ -74,7 +75,7 @@ if (!isReleaseRun)
     },
   )
 
-test.each(cases([], ['3.4.23', '3.5.16', '3.7.5']))(
+test.each(cases([], [labRelease['3.4'], '3.5.16', newestRelease]))(
   'a backup of etcd %s passes its test after a compaction up to the present revision',
   async (version) => {
     const site = await newCluster(['node1'], { version, backup: { every: '6h' } })

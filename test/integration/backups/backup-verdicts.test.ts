@@ -4,15 +4,17 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { worded } from '../../facts.ts'
 import { hostOutput } from '../../lab/lab.ts'
-import { expectSaved, listedBackups, realisticData, runUnit, postponeTimer, warningsOf } from '../support/backups.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { expectSaved, listedBackups, postponeTimer, realisticData, runUnit } from '../support/backups.ts'
+import { openGateway } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { expectDone, notesOf, problemText } from '../support/run-events.ts'
+import { expectDone, expectWarning, notesOf, problemText } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
-const versions = cases(['3.6.18'], ['3.3.25', '3.4.23', '3.5.30', '3.7.5'])
+const versions = cases([usualRelease], [labRelease['3.3'], labRelease['3.4'], '3.5.30', newestRelease])
 
 async function clusterWithData(options: Partial<SiteOptions> = {}): Promise<Site> {
   const site = await newCluster(['node1'], { backup: { every: '6h', test: '7d' }, ...options })
@@ -45,9 +47,9 @@ test.for(versions)('all keys of etcd %s are compared, also with leases', async (
     const run = await site.run(['snapshot test', await fetchNewest(site)])
     expect(notesOf(run), run.stdout).toMatch(compared)
   }
-  if (version === '3.3.25') await expectV2KeysNamed(site)
+  if (version === labRelease['3.3']) await expectV2KeysNamed(site)
 
-  const post = await gatewayOf(site)
+  const post = await openGateway(site)
   await post('maintenance/alarm', { action: 'ACTIVATE', alarm: 'CORRUPT' })
   expect((await runUnit('node1')).journal).toMatch(/backup failed: .*suspect: it was saved during the alarm CORRUPT/)
   expect((await listedBackups(site))[0]).toMatchObject({ savedDuringCorrupt: true, suspect: expect.any(String) })
@@ -105,7 +107,7 @@ if (!isReleaseRun)
       const restore = await site.run('snapshot restore --latest')
       await hostOutput('node1', 'umount -l /var/backups/etcd; rm -r /root/kept')
       expect(restore.code, restore.stdout).toBe(0)
-      expect(warningsOf(restore)).toMatch(/was not tested, and may be good: \d+ MiB free/)
+      expectWarning(restore, { code: 'snapshot-not-tested', ...worded(/\d+ MiB free/) })
     },
   )
 

@@ -7,11 +7,11 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { listedBackups, putKeys, runUnit } from '../support/backups.ts'
-import { clientsAt, clientsOf, leadership } from '../support/cluster.ts'
+import { loadClientsAt, loadClients, leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const backup = { every: '6h', keep: { last: 2, daily: 3, weekly: 2 }, test: '7d' }
@@ -115,7 +115,7 @@ function expectedOf(names: string[]): string[] {
 
 describe('a backup that fails ends its unit with an error, and clients notice nothing', () => {
   test('a full disk, a failing copyWith and an expired certificate', { timeout: 300_000 }, async () => {
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 1, rate: 0.1 })
+    const recorder = await startRecorder({ ...(await loadClients(site)), writers: 1, rate: 0.1 })
     try {
       const before = await filesOn('node1')
 
@@ -162,7 +162,11 @@ describe('a backup that fails ends its unit with an error, and clients notice no
   })
 
   test('a dead member: the next one is used, and without quorum the journal says what is missing', async () => {
-    const recorder = await startRecorder({ ...(await clientsAt(site, { node2: undefined })), writers: 1, rate: 0.1 })
+    const recorder = await startRecorder({
+      ...(await loadClientsAt(site, { node2: undefined })),
+      writers: 1,
+      rate: 0.1,
+    })
     try {
       await hostOutput('node2', 'systemctl stop etcd')
       expect(await runUnit('node1')).toEqual({
@@ -187,7 +191,7 @@ async function putExpiredCertificate(host: NodeName): Promise<void> {
   const copy = await newSite({ nodes: hosts, from: site })
   const notBefore = new Date(Date.now() - 2 * 86_400_000)
   const wanted = { name: 'admin', kind: 'client', cn: 'root', subject: {}, key: 'ecdsa-p256' } as const
-  const store = await storeOf(copy)
+  const store = await openSiteStore(copy)
   const [leaf] = await store.issue([{ ...wanted, dnsNames: [], ipAddresses: [], notBefore, days: 1 }])
   copy.remove()
   await hostOutput(host, 'cat >/etc/etcd-admin/admin.crt', leaf!.certificate.pem)

@@ -8,11 +8,11 @@ import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { listedBackups } from '../support/backups.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { openGateway } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { advised, dataOn, emptyMirror, expectEnd, expectRefused, putKeys } from '../support/restores.ts'
+import { advised, readDataOn, emptyMirror, expectEnd, expectRefused, putKeys } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
-import { tarballOf } from '../support/site.ts'
+import { fetchTarball } from '../support/site.ts'
 
 const one: NodeName[] = ['node1']
 
@@ -23,7 +23,7 @@ test(
     await labReset(['node2'])
     const site = await newCluster(one, { backup: { every: '6h' } })
     const { version, nodes } = site.inventory
-    const binaries = { file: await tarballOf(version) }
+    const binaries = { file: await fetchTarball(version) }
     const [file, copy, broken] = ['saved.db', 'copy.db', 'broken.db'].map((name) => join(site.folder, name)) as [
       string,
       string,
@@ -32,12 +32,12 @@ test(
     const replace = (source = file) => site.run(['snapshot restore', '--replace', source, '--yes'])
     await putKeys('node1')
     await expectDone(site.run('backup now'))
-    const post = await gatewayOf(site)
+    const post = await openGateway(site)
     for (const alarm of ['NOSPACE', 'CORRUPT'])
       expect(await post('maintenance/alarm', { action: 'ACTIVATE', memberID: '7', alarm })).toBe(200)
     await expectDone(site.run(['snapshot save', file]))
 
-    site.edit({ version: '3.5.30', binaries: { file: await tarballOf('3.5.30') } })
+    site.edit({ version: '3.5.30', binaries: { file: await fetchTarball('3.5.30') } })
     const tooNew = /was written by etcd 3.6, and etcd 3.5.30 cannot read it/
     await expectRefused(one, replace, 3, tooNew)
     for (const source of [file, '--latest']) await expectEnd(site.run(['snapshot test', source]), 3, tooNew)
@@ -69,7 +69,7 @@ test(
     // The restored cluster has a backup too.
     const clusterId = (await listedBackups(site)).at(-1)?.clusterId ?? ''
     await expectEnd(site.run(['snapshot restore', '--latest', '--cluster-id', clusterId]), 0, /RESTIC_PASSWORD/)
-    expect(await dataOn('node1')).toEqual({ revision: 2_000_000_006, keys: 120 })
+    expect(await readDataOn('node1')).toEqual({ revision: 2_000_000_006, keys: 120 })
     expect((await site.run('status')).stdout).toContain('backup-secret-missing')
 
     // Everything is lost but the file and the inventory.
@@ -77,7 +77,7 @@ test(
     site.edit({ binaries, nodes: { node2: { address: labHost('node2').address } } })
     const lost = await expectEnd(site.run(['recover', '--from', file]), 3, /records no cluster/)
     await expectEnd(site.run(advised(lost, /snapshot restore/)), 4, /new CA: all clients need it, and new certificates/)
-    expect(await dataOn('node2')).toMatchObject({ keys: 120 })
+    expect(await readDataOn('node2')).toMatchObject({ keys: 120 })
   },
 )
 

@@ -4,7 +4,10 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import { snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
-import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import type { ClusterStatus } from '#features/status/model.ts'
+import { coded } from '../../facts.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -64,12 +67,12 @@ if (!isReleaseRun)
     let site: Site
     let file: string
 
-    beforeAll(async () => void ({ site, file } = await siteWithSnapshot('3.6.18', { paths: wal })))
+    beforeAll(async () => void ({ site, file } = await siteWithSnapshot(usualRelease, { paths: wal })))
     afterAll(() => site.remove())
 
     test('a restore is refused while the cluster exists', async () => {
       const before = await footprints(hosts)
-      await expectEnd(site.run(['snapshot restore', file]), 3, /a cluster already exists[^]*etcd-deploy down/)
+      await expectEnd(site.run(['snapshot restore', file]), 3, coded('cluster-exists'), /etcd-deploy down/)
       expect(await footprints(hosts)).toEqual(before)
     })
 
@@ -107,19 +110,31 @@ if (!isReleaseRun)
       await hostOutput('node1', 'etcdctl put kept yes')
       await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot']))
       site.edit({ nodes: { node1: site.inventory.nodes['node1']! } })
-      for (const host of ['node2', 'node3'] as const) await hostOutput(host, 'systemctl disable --now etcd')
+      const lost = ['node2', 'node3'] as const
+      for (const host of lost) await hostOutput(host, 'systemctl disable --now etcd')
       await expectDone(site.run(['snapshot restore', await databaseAfterDown(site), '--skip-hash-check']))
       expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
       await expectDone(site.run(['rotate-certs', '--ca', '--no-pause', '--allow-downtime', '--no-snapshot']))
+
+      // The lost hosts still have their timers and secrets.
+      const { exitCode, warnings } = JSON.parse((await site.run('status')).stdout) as ClusterStatus
+      expect(exitCode).toBe(4)
+      for (const host of lost) {
+        expect(warnings).toContainEqual(expect.objectContaining(coded('ended-member-runs', host)))
+        await expectDone(site.run(['member remove', labHost(host).address, '--yes']))
+      }
       await expectDone(site.run('status'))
     })
   })
 
-test.for(cases([], ['3.3.25', '3.4.23', '3.5.16', '3.7.5']))('%s: restores a snapshot after down', async (version) => {
-  const { site, file } = await siteWithSnapshot(version)
-  await expectDone(site.run(['down', '--yes']))
-  await expectDone(site.run(['snapshot restore', file]))
-  await expectDataOfSnapshot()
-  await expectSettled(site, file)
-  site.remove()
-})
+test.for(cases([], [labRelease['3.3'], labRelease['3.4'], '3.5.16', newestRelease]))(
+  '%s: restores a snapshot after down',
+  async (version) => {
+    const { site, file } = await siteWithSnapshot(version)
+    await expectDone(site.run(['down', '--yes']))
+    await expectDone(site.run(['snapshot restore', file]))
+    await expectDataOfSnapshot()
+    await expectSettled(site, file)
+    site.remove()
+  },
+)

@@ -11,6 +11,7 @@ import type { ClusterStatus } from '#features/status/model.ts'
 import { program, runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -153,8 +154,8 @@ const modes = ['off', 'server', 'mutual'] as const
 const cells = ready.map(({ version }, index) => ({ version, mode: modes[index % modes.length] ?? 'off' }))
 
 const tried = cases(
-  (['off', 'server'] as const).map((mode): (typeof cells)[number] => ({ version: '3.6.18', mode })),
-  cells.filter(({ version }) => version !== '3.6.18'),
+  (['off', 'server'] as const).map((mode): (typeof cells)[number] => ({ version: usualRelease, mode })),
+  cells.filter(({ version }) => version !== usualRelease),
 )
 
 test.each(tried)(

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput, onHost } from '../../lab/lab.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { long, three } from '../recovery/lost-quorum.ts'
 import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -12,7 +13,7 @@ const etcdutl = (words: string): Promise<string> =>
   hostOutput('node3', `systemctl stop etcd && /opt/etcd/bin/etcdutl ${words} --data-dir /var/lib/etcd`)
 let site: Site
 
-beforeAll(async () => void (site = await newCluster(three, { version: '3.6.18' })))
+beforeAll(async () => void (site = await newCluster(three, { version: usualRelease })))
 afterAll(() => site.remove())
 
 test('the advice repairs a database that root has defragmented', long, async () => {

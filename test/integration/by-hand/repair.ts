@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { loadClients } from '../support/cluster.ts'
 import { expectWritten, writeEverywhere } from '../support/large-database.ts'
 import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { expectDone } from '../support/run-events.ts'
@@ -11,7 +11,7 @@ import type { Site } from '../support/site.ts'
 
 /** Runs the command of `status` that matches, under a writer. Expects a healthy cluster with all writes of `side`. */
 export async function expectRepair(site: Site, advice: RegExp, side: readonly NodeName[]): Promise<Run> {
-  const clients = await clientsOf(site)
+  const clients = await loadClients(site)
   const writer = writeEverywhere({
     ...clients,
     endpoints: clients.endpoints.filter(({ name }) => side.includes(name as NodeName)),

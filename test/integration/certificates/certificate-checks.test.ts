@@ -8,7 +8,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -31,7 +31,7 @@ describe('certificates are verified before members get them', () => {
     const taken = await importCa(site, `permitted;DNS:example.com,permitted;IP:${network}/255.255.255.0`)
     expect(taken.code, taken.stderr).toBe(0)
     expect(taken.stderr).toMatch(/does not allow node1, node2, node3, localhost, 127\.0\.0\.1, ::1: certificates/)
-    const recorder = await startRecorder(await clientsOf(site))
+    const recorder = await startRecorder(await loadClients(site))
     await expectDone(site.run(['rotate-certs', '--ca', '--to', 'imported', '--no-snapshot']))
     await expectDone(site.run(['rotate-certs', '--ca', '--continue', '--no-snapshot']))
     expectUnharmed(await recorder.stop(), { longestGapMs: 3000 })
@@ -109,6 +109,6 @@ async function importCa(site: Site, constraints: string): Promise<Run> {
   const [cert, key] = [join(site.folder, 'corp.crt'), join(site.folder, 'corp.key')]
   await mustRun('openssl', ['req', '-x509', '-newkey', 'rsa:2048', '-noenc', '-days', '3650', '-subj', `/CN=corp CA ${++made}`,
     '-keyout', key, '-out', cert, '-addext', 'keyUsage=critical,keyCertSign,cRLSign', '-addext', `nameConstraints=critical,${constraints}`]) // prettier-ignore
-  const args = ['certs', 'import-ca', '-i', site.file, '--cert', cert, '--key', key]
+  const args = ['certs', 'import-ca', '-i', site.file, '--ca-cert', cert, '--ca-key', key]
   return runEtcdDeploy(args, { timeoutMs: 60_000, env: site.env })
 }

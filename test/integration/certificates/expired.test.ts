@@ -9,7 +9,7 @@ import { expectReported, eventsOf, expectDone, summaryOf, problemText } from '..
 import { servedSerials, startTimes } from '../support/served-certificates.ts'
 import { installShortLived } from '../support/short-lived.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const dayMs = 86_400_000
@@ -52,7 +52,7 @@ test.each(['the quorum is lost', 'open connections still work'] as const)(
     expect(eventsOf(run, 'warning').map(({ message }) => message)).toContainEqual(
       expect.stringMatching(/no snapshot was taken/),
     )
-    const after = await storeOf(site)
+    const after = await openSiteStore(site)
     expect(after.trusted).toEqual([after.generation])
     expect(after.ca().notAfter.getTime()).toBeGreaterThan(Date.now() + yearMs)
     await expectBack()

@@ -16,7 +16,7 @@ import { footprints } from '../support/footprint.ts'
 import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa, type ForeignPair } from '../support/foreign-ca.ts'
 import { summaryOf, stoppedMembers } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { clientFile, storeOf } from '../support/store.ts'
+import { clientFile, openSiteStore } from '../support/store.ts'
 import { isReleaseRun } from '../support/tier.ts'
 
 type Maker = [tool: string, make: (at: string) => Promise<ForeignCa>]
@@ -59,14 +59,14 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
     expect(run.code, run.stdout + run.stderr).toBe(0)
     await expectAccepted(hosts, app)
     await expectRefused(hosts, stale)
-    expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(app.ca).fingerprint)
+    expect((await openSiteStore(site)).ca().fingerprint).toBe(readCertificate(app.ca).fingerprint)
     await expectNothingToDo(site)
   })
 
   test('a wrong passphrase ends with exit code 2, names the passphrase and changes nothing', async () => {
     writeFileSync(passphrase, 'horse staple\n')
     onTestFinished(() => writeFileSync(passphrase, 'battery staple\n'))
-    const [before, { revision }] = [await footprints(hosts), await storeOf(site)]
+    const [before, { revision }] = [await footprints(hosts), await openSiteStore(site)]
     const runs = [
       await site.run('rotate-certs'),
       await site.run(['rotate-certs', '--ca', '--no-snapshot']),
@@ -77,7 +77,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
       expect(run.stdout + run.stderr).toMatch(/passphrase/)
     }
     expect(await footprints(hosts)).toEqual(before)
-    expect((await storeOf(site)).revision).toBe(revision)
+    expect((await openSiteStore(site)).revision).toBe(revision)
   })
 
   // The next test also leaves an imported CA, but it needs a second tool.
@@ -98,7 +98,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
       expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })
       await expectRefused(hosts, { ...bundled, ca: ours.ca })
       await expectAccepted(hosts, ours)
-      expect((await storeOf(site)).ca().subject).toMatch(/^CN=etcd CA test/)
+      expect((await openSiteStore(site)).ca().subject).toMatch(/^CN=etcd CA test/)
       await expectNothingToDo(site)
     })
 
@@ -133,7 +133,7 @@ describe.each(rotations)('a cluster with a CA of %s, whose key is stored encrypt
         await expectAccepted(hosts, alone)
         await expectRefused(hosts, { ca: alone.ca, ...revoked })
         await expectRefused(hosts, { ...before, ca: alone.ca })
-        expect((await storeOf(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
+        expect((await openSiteStore(site)).ca().fingerprint).toBe(readCertificate(alone.ca).fingerprint)
         await expectNothingToDo(site)
       },
     )
@@ -173,7 +173,7 @@ function certs(site: Site, command: string, ...args: string[]): Promise<Run> {
 }
 
 function importOptions({ cert, key, passphraseFile }: ForeignCa): string[] {
-  return ['--cert', cert, '--key', key, ...(passphraseFile ? ['--passphrase-file', passphraseFile] : [])]
+  return ['--ca-cert', cert, '--ca-key', key, ...(passphraseFile ? ['--passphrase', `file:${passphraseFile}`] : [])]
 }
 
 function folderIn({ folder }: Site, name: string): string {

@@ -3,19 +3,20 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { NodeName } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { loadClients } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { admittingAtPeerPort } from '../support/peer-port.ts'
 import { eventText, expectDone, notesOf, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { tlsOf } from '../support/store.ts'
+import { loadClientTls } from '../support/store.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const tls = { clients: { app: { cn: 'app' } } }
 
 // 3.4.23 has only TLS 1.2, in which a rejected client does not see the member's certificate.
-describe.each(cases(['3.4.23'], ['3.5.30', '3.6.18', '3.7.5']))(
+describe.each(cases([labRelease['3.4']], ['3.5.30', usualRelease, newestRelease]))(
   'a running cluster of %s',
   { timeout: 400_000 },
   (version) => {
@@ -25,9 +26,9 @@ describe.each(cases(['3.4.23'], ['3.5.30', '3.6.18', '3.7.5']))(
 
     test('admits clients at the peer port until tls isolate-peers, which needs no downtime', async () => {
       site = await newCluster(hosts, { version, tls })
-      const app = await tlsOf(site, 'app')
+      const app = await loadClientTls(site, 'app')
       expect(await admittingAtPeerPort(hosts, app)).toEqual(hosts)
-      const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 2 })
+      const recorder = await startRecorder({ ...(await loadClients(site)), writers: 2 })
       const run = await site.run('tls isolate-peers')
       const report = await recorder.stop()
       expect(run.code, eventText(run)).toBe(0)
@@ -35,7 +36,7 @@ describe.each(cases(['3.4.23'], ['3.5.30', '3.6.18', '3.7.5']))(
       expect(stoppedMembers(run).toSorted()).toEqual(hosts)
       expect(notesOf(run)).toContain('the peer port of node1, node2, node3 rejects')
       expect(eventText(run)).not.toContain('could not check')
-      for (const client of [app, await tlsOf(site, 'admin')])
+      for (const client of [app, await loadClientTls(site, 'admin')])
         expect(await admittingAtPeerPort(hosts, client)).toEqual([])
     })
 
@@ -43,7 +44,7 @@ describe.each(cases(['3.4.23'], ['3.5.30', '3.6.18', '3.7.5']))(
       for (const command of ['tls isolate-peers', 'up']) expect(summaryOf(await site.run(command)).changed).toEqual([])
       await expectDone(site.run('rotate-certs'))
       await expectDone(site.run('status'))
-      expect(await admittingAtPeerPort(hosts, await tlsOf(site, 'app'))).toEqual([])
+      expect(await admittingAtPeerPort(hosts, await loadClientTls(site, 'app'))).toEqual([])
     })
   },
 )
@@ -52,7 +53,7 @@ if (!isReleaseRun)
   test('a new cluster with auth admits only members from the start', async () => {
     const site = await newCluster(['node1'], { tls, auth: { roles: { app: {} }, users: { app: { roles: ['app'] } } } })
     try {
-      expect(await admittingAtPeerPort(['node1'], await tlsOf(site, 'app'))).toEqual([])
+      expect(await admittingAtPeerPort(['node1'], await loadClientTls(site, 'app'))).toEqual([])
       const status = await site.run('status')
       expect(status.code, status.stdout).toBe(0)
       expect(status.stdout).not.toContain('peer-port-open')

@@ -16,11 +16,11 @@ import { createPki, openPki } from '#pki/open.ts'
 import { sansOf } from '#pki/sans.ts'
 import { mustRun } from '../../lab/process.ts'
 import { preparePkiTools } from '../../lab/releases/pki-tools.ts'
-import { newestRelease } from '../../lab/releases/prepare.ts'
+import { newestAvailableRelease } from '../../lab/releases/prepare.ts'
 import { cfsslCa, easyRsaCa, opensslCa, readPair, type ForeignCa } from '../support/foreign-ca.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
-const release = await newestRelease()
+const release = await newestAvailableRelease()
 const tools = await preparePkiTools()
 const folder = mkdtempSync(join(tmpdir(), 'pki-foreign-'))
 const tls = { key: 'ecdsa-p256', subject: {}, caYears: 10 } as const
@@ -98,7 +98,7 @@ describe.each(makers)('a CA of %s', (_, make) => {
 const refused = /alert|hang up|ECONNRESET|EPIPE/
 
 function importOptions({ cert, key, passphraseFile }: ForeignCa): string[] {
-  return ['--cert', cert, '--key', key, ...(passphraseFile ? ['--passphrase-file', passphraseFile] : [])]
+  return ['--ca-cert', cert, '--ca-key', key, ...(passphraseFile ? ['--passphrase', `file:${passphraseFile}`] : [])]
 }
 
 function writeInventory(at: string): string {

@@ -19,14 +19,14 @@ import { makeCrl } from '#pki/revocation/crl.ts'
 import { sansOf } from '#pki/sans.ts'
 import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { minorOf } from '../../lab/releases/versions.ts'
+import { minorOf, usualRelease } from '../../lab/releases/versions.ts'
 import { cases } from '../support/tier.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const { ready } = await prepareReleases()
 const releases = cases(
-  ready.filter(({ version }) => version === '3.6.18'),
-  ready.filter(({ version }) => version !== '3.6.18'),
+  ready.filter(({ version }) => version === usualRelease),
+  ready.filter(({ version }) => version !== usualRelease),
 )
 const names = ['node1', 'node2', 'node3']
 const notBefore = new Date(Date.now() - 300_000)

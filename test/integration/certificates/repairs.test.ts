@@ -8,13 +8,13 @@ import type { StoredLeaf } from '#pki/store.ts'
 import { shakeHands } from '../../instruments/handshakes.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { expectReported, eventsOf, expectDone, stoppedMembers, summaryOf, problemText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const everyLeaf = hosts.flatMap((host) => [`${host} server`, `${host} peer`])
@@ -51,7 +51,7 @@ test('--max-days exits with 4 and names the certificates that expire so soon, ot
   const due = certificates.filter((each) => each.due).map(({ name, use }) => `${name} ${use}`)
   expect(due).toContain('node1 server')
   expect(due).toContain('admin client')
-  expect(due).toHaveLength(2 * hosts.length + 1)
+  expect(due).toHaveLength(3 * hosts.length + 1)
 })
 
 test('certs list reports a server certificate of another CA, and up replaces it without a restart', async () => {
@@ -162,7 +162,7 @@ test('if a host is down, --ca changes nothing, rotate-certs serves the others an
   expect(newCa.code, newCa.stdout).toBe(1)
   expect(problemText(newCa)).toMatch(/^node3$/m)
   expect(await footprints(others)).toEqual(unchanged)
-  expect((await storeOf(site)).authorities).toHaveLength(1)
+  expect((await openSiteStore(site)).authorities).toHaveLength(1)
 
   const run = await site.run('rotate-certs')
   expect(run.code, run.stdout).toBe(1)
@@ -215,7 +215,7 @@ async function write(host: NodeName, name: string, text: string): Promise<void> 
 }
 
 async function trustedBy(host: NodeName): Promise<void> {
-  const { tls } = await clientsOf(site)
+  const { tls } = await loadClients(site)
   await shakeHands(labHost(host).address, 2379, tls)
 }
 

@@ -7,7 +7,7 @@ import { importNextCa } from '../support/import-next-ca.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 const rotate = ['rotate-certs', '--ca', '--no-snapshot', '--allow-downtime']
 const finish = [...rotate, '--continue', '--no-pause']
@@ -31,14 +31,14 @@ test('a colleague with the old inventory finishes the move away from a signer', 
   site.edit({ tls: {} })
   expect((await site.run(rotate, early)).signal).toBe('SIGKILL')
   await expectDone(colleague.run(finish))
-  expect((await storeOf(colleague)).signerCa()).toBeUndefined()
+  expect((await openSiteStore(colleague)).signerCa()).toBeUndefined()
 })
 
 test('--continue leads to the imported CA that the killed command has named', async () => {
   const next = await importNextCa(site)
   expect((await site.run([...rotate, '--to', 'imported'], early)).signal).toBe('SIGKILL')
   await expectDone(site.run(finish))
-  expect((await storeOf(site)).trusted).toEqual([next])
+  expect((await openSiteStore(site)).trusted).toEqual([next])
 })
 
 test('a paused rotation is not forgotten after down and a restore', async () => {
@@ -52,5 +52,5 @@ test('a paused rotation is not forgotten after down and a restore', async () => 
   expect(problemsOf(refused), eventText(refused)).toMatchObject([{ code: 'rotation-unrecorded' }])
   await expectDone(site.run(rotate))
   await expectDone(site.run(finish))
-  expect((await storeOf(site)).trusted).toEqual([next])
+  expect((await openSiteStore(site)).trusted).toEqual([next])
 })

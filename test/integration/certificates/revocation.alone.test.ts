@@ -16,11 +16,17 @@ import { loseHost } from '../support/lose-host.ts'
 import { eventsOf, expectDone, notesOf, summaryOf, problemText } from '../support/run-events.ts'
 import { startTimes } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { clientLeaf, tlsOf } from '../support/store.ts'
+import { clientLeaf, loadClientTls } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const crl = '/etc/etcd/tls/client.crl'
-const clients = { stays: { cn: 'stays' }, first: { cn: 'first' }, second: { cn: 'second' }, third: { cn: 'third' } }
+const clients = {
+  stays: { cn: 'stays' },
+  fourth: { cn: 'fourth' },
+  first: { cn: 'first' },
+  second: { cn: 'second' },
+  third: { cn: 'third' },
+}
 let site: Site
 
 beforeAll(async () => {
@@ -31,14 +37,13 @@ beforeAll(async () => {
 
 afterAll(() => site.remove())
 
-test('under load only the revoked client is rejected at its next connection, and no member restarts', async () => {
+test('only the revoked client is rejected at its next connection, and short connections cause no restart', async () => {
   const [stays, first, started] = [
-    await tlsOf(site, 'stays', 1),
-    await tlsOf(site, 'first', 1),
+    await loadClientTls(site, 'stays', 1),
+    await loadClientTls(site, 'first', 1),
     await startTimes(hosts),
   ]
   await expectAccepted(hosts, first)
-  const recorder = await startRecorder(clientsWith(hosts, stays))
   const handshakes = keepShakingHands(
     hosts.map((host) => ({ host: labHost(host).address, port: 2379 })),
     stays,
@@ -46,16 +51,22 @@ test('under load only the revoked client is rejected at its next connection, and
   const run = await revoke('first', '--reason', 'keyCompromise')
   await expectRefused(hosts, first)
   const { succeeded, failed } = await handshakes.stop()
-  const report = await recorder.stop()
   expect(run.code, run.stdout + run.stderr).toBe(0)
-  expectUnharmed(report, { longestGapMs: 1000 })
-  expect(report.readErrors).toEqual([])
   expect(succeeded).toBeGreaterThan(20)
   expect(failed).toEqual([])
   expect(await startTimes(hosts)).toEqual(started)
   const { serial } = await clientLeaf(site, 'first', 1)
   expect(notesOf(run)).toContain(`verified: first, serial ${serial}, is rejected by node1, node2, node3`)
   expect(run.stderr).toContain(`revoked: ${serial}`)
+})
+
+test('under load all members restart, and the other clients are served', { timeout: 300_000 }, async () => {
+  const recorder = await startRecorder(clientsWith(hosts, await loadClientTls(site, 'stays', 1)))
+  const run = await revoke('fourth')
+  const report = await recorder.stop()
+  expect(run.code, run.stdout + run.stderr).toBe(0)
+  expect(summaryOf(run).restarted.toSorted()).toEqual(hosts)
+  expectUnharmed(report, { longestGapMs: 1000 })
 })
 
 test('a second revocation reports that the certificate is already revoked, and changes nothing', async () => {
@@ -78,19 +89,19 @@ test('up and rotate-certs issue no new certificate for a revoked client, and up 
 })
 
 test('with an invalid revocation list a member rejects all clients, and up replaces the list without a restart', async () => {
-  const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
+  const [stays, started] = [await loadClientTls(site, 'stays', 1), await startTimes(hosts)]
   await hostOutput('node2', `echo garbage >${crl}`)
   await expectRefused(['node2'], stays)
   const run = await site.run('up')
   expect(run.code, run.stdout + run.stderr).toBe(0)
   expect(changesOf(run)).toEqual(['node2: install CA bundles and revocation lists'])
   await expectAccepted(hosts, stays)
-  await expectRefused(hosts, await tlsOf(site, 'first', 1))
+  await expectRefused(hosts, await loadClientTls(site, 'first', 1))
   expect(await startTimes(hosts)).toEqual(started)
 })
 
 test('with invalid revocation lists on all members nobody can connect, and up still replaces them', async () => {
-  const [stays, started] = [await tlsOf(site, 'stays', 1), await startTimes(hosts)]
+  const [stays, started] = [await loadClientTls(site, 'stays', 1), await startTimes(hosts)]
   for (const host of hosts) await hostOutput(host, `: >${crl}; echo garbage >/etc/etcd/tls/peer.crl`)
   await expectRefused(hosts, stays)
   const run = await site.run('up')
@@ -105,11 +116,15 @@ test('an older revocation list readmits a revoked client until the next run', as
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 365 } as const
   const elsewhere = await createPki(join(site.folder, 'elsewhere'), 'test', tls, new Date())
   await hostOutput('node3', `base64 -d >${crl}`, Buffer.from(elsewhere.crl()).toString('base64'))
-  await expectAccepted(['node3'], await tlsOf(site, 'first', 1))
+  await expectAccepted(['node3'], await loadClientTls(site, 'first', 1))
   const run = await revoke('first')
   expect(run.code, run.stdout + run.stderr).toBe(0)
-  expect(changesOf(run)).toEqual(['node3: install CA bundles and revocation lists'])
-  await expectRefused(hosts, await tlsOf(site, 'first', 1))
+  expect(changesOf(run)).toEqual([
+    'node3: record the new revocations',
+    'node3: install CA bundles and revocation lists',
+    'node3: record that the old connections have ended',
+  ])
+  await expectRefused(hosts, await loadClientTls(site, 'first', 1))
 })
 
 test("revoking a member's certificate warns that the member stays, and up replaces it without a restart", async () => {
@@ -128,7 +143,7 @@ test("revoking a member's certificate warns that the member stays, and up replac
 })
 
 test('if a host is down, the command names it and exits with 1, and a later up installs the list there', async () => {
-  const second = await tlsOf(site, 'second', 1)
+  const second = await loadClientTls(site, 'second', 1)
   const revive = await loseHost('node3')
   const run = await revoke('second')
   expect(run.code, run.stdout).toBe(1)
@@ -151,7 +166,7 @@ test('if a host is down, the command names it and exits with 1, and a later up i
 })
 
 test('revocation works while a CA rotation is paused', { timeout: 300_000 }, async () => {
-  const third = await tlsOf(site, 'third', 1)
+  const third = await loadClientTls(site, 'third', 1)
   expect((await site.run(['rotate-certs', '--ca', '--no-snapshot'])).code).toBe(0)
   await expectAccepted(hosts, third)
   const started = await startTimes(hosts)
@@ -166,7 +181,7 @@ test('revocation works while a CA rotation is paused', { timeout: 300_000 }, asy
   const [cert = '', key = ''] = ['stays.crt', 'stays.key'].map((name) =>
     readFileSync(join(site.pki, 'test', 'clients', 'stays', name), 'utf8'),
   )
-  const { ca } = await tlsOf(site, 'stays', 1)
+  const { ca } = await loadClientTls(site, 'stays', 1)
   await expectAccepted(hosts, { ca, cert, key })
   await expectRefused(hosts, { ...third, ca })
 })

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import { readCertificates } from '#pki/certificate.ts'
+import { coded } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
@@ -14,15 +15,16 @@ import { footprints } from '../support/footprint.ts'
 import {
   eventsOf,
   expectDone,
+  expectProblem,
   notesOf,
-  problemsOf,
-  summaryOf,
-  stoppedMembers,
   problemText,
+  problemsOf,
+  stoppedMembers,
+  summaryOf,
 } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite, nextJob, type Site } from '../support/site.ts'
-import { clientFile, storeOf, tlsOf } from '../support/store.ts'
+import { clientFile, openSiteStore, loadClientTls } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const begin = ['rotate-certs', '--ca']
@@ -39,18 +41,18 @@ beforeAll(async () => {
 afterAll(() => site.remove())
 
 test('--abort at the first pause restores the old CA without downtime', async () => {
-  const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
+  const recorder = await startRecorder(clientsWith(hosts, await loadClientTls(site, 'app')))
   expect((await site.run(begin)).code).toBe(0)
   const back = await site.run([...begin, '--abort'])
   const report = await recorder.stop()
   expect(back.code, back.stdout).toBe(0)
   expectUnharmed(report, { longestGapMs: 2000 })
-  expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+  expect(await openSiteStore(site)).toMatchObject({ trusted: [1], generation: 1 })
   await expectNothingUnfinished(site)
 })
 
 test('--abort at the second pause restores the old CA after another pause for clients of the new CA', async () => {
-  const old = await tlsOf(site, 'app')
+  const old = await loadClientTls(site, 'app')
   const recorder = await startRecorder(clientsWith(hosts, old))
   expect((await site.run(begin)).code).toBe(0)
   recorder.use(clientsWith(hosts, { ...old, ca: clientFile(site, 'ca.crt') }))
@@ -66,7 +68,7 @@ test('--abort at the second pause restores the old CA after another pause for cl
   const report = await recorder.stop()
   expect(end.code, end.stdout).toBe(0)
   expectUnharmed(report, { longestGapMs: 2000 })
-  expect(await storeOf(site)).toMatchObject({ trusted: [1], generation: 1 })
+  expect(await openSiteStore(site)).toMatchObject({ trusted: [1], generation: 1 })
   await expectNothingUnfinished(site)
   // Clients that never got the new CA can connect again.
   await expectAccepted(hosts, old)
@@ -76,7 +78,7 @@ test(
   'the rotation has three stages and two pauses, each in a new job of CI, and clients lose nothing under load',
   { timeout: 300_000 },
   async () => {
-    const old = await tlsOf(site, 'app')
+    const old = await loadClientTls(site, 'app')
     const { leader, term } = await leadership('node1')
     const recorder = await startRecorder(clientsWith(hosts, old))
 
@@ -86,7 +88,7 @@ test(
     expect(stoppedMembers(first).toSorted()).toEqual(hosts)
     expect(stoppedMembers(first).at(-1)).toBe(leader)
     expect((await leadership('node1')).term).toBeLessThanOrEqual(term + 1)
-    const store = await storeOf(site)
+    const store = await openSiteStore(site)
     expect(store.trusted).toHaveLength(2)
     await expectAccepted(hosts, old)
     expect(readCertificates(clientFile(site, 'ca.crt'))).toHaveLength(2)
@@ -99,7 +101,7 @@ test(
     expect(asked.code, asked.stdout).toBe(0)
     expect(eventsOf(asked, 'pause')).toHaveLength(1)
     expect(notesOf(asked)).toMatch(/rotate-certs --ca --continue/)
-    expect((await storeOf(site)).authorities).toEqual(store.authorities)
+    expect((await openSiteStore(site)).authorities).toEqual(store.authorities)
     expect(summaryOf(asked)).toMatchObject({ changed: [], restarted: [] })
 
     const bundled = { ...old, ca: clientFile(site, 'ca.crt') }
@@ -130,7 +132,7 @@ test(
     expectUnharmed(report, { longestGapMs: 2000 })
     await expectRefused(hosts, old, /./)
     await expectRefused(hosts, bundled)
-    await expectAccepted(hosts, await tlsOf(site, 'app'))
+    await expectAccepted(hosts, await loadClientTls(site, 'app'))
     // Clients that get this file from now on must not trust the previous CA.
     expect(clientFile(site, 'ca.crt').match(/BEGIN CERTIFICATE/g)).toHaveLength(1)
     expect(notesOf(third)).toContain('trust both CAs until you give them')
@@ -143,21 +145,21 @@ test(
 
     const late = await older.run([...begin, '--continue'])
     expect(late.code, late.stdout).toBe(3)
-    expect(problemText(late)).toMatch(/is an older copy/)
+    expectProblem(late, coded('pki-outdated'))
   },
 )
 
 test('a repetition of a completed rotation creates no second CA', async () => {
-  const before = await storeOf(site)
+  const before = await openSiteStore(site)
   const run = await site.run(begin)
   expect(run.code, run.stdout).toBe(0)
   expect(notesOf(run)).toMatch(/younger than an hour/)
-  expect((await storeOf(site)).authorities).toEqual(before.authorities)
+  expect((await openSiteStore(site)).authorities).toEqual(before.authorities)
 })
 
 test('a record that only a host has, and that no local file confirms, is refused', async () => {
   site = await nextJob(site)
-  const { generation, revision } = await storeOf(site)
+  const { generation, revision } = await openSiteStore(site)
   const ended = JSON.parse(recordAtPause) as object
   for (const record of [ended, { ...ended, args: { from: generation, direction: 'forward' } }]) {
     await hostOutput('node1', `cat >${recordOnHost}`, JSON.stringify(record))
@@ -166,7 +168,7 @@ test('a record that only a host has, and that no local file confirms, is refused
     expect([run.code, problemsOf(run)], run.stdout).toMatchObject([3, [{ code: 'operation-claimed' }]])
     expect(await footprints(hosts)).toEqual(before)
   }
-  expect((await storeOf(site)).revision).toBe(revision)
+  expect((await openSiteStore(site)).revision).toBe(revision)
   expect(existsSync(join(site.folder, '.etcd-deploy', 'test.operation.json'))).toBe(false)
   await hostOutput('node1', `rm ${recordOnHost}`)
 })

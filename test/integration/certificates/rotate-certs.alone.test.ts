@@ -6,7 +6,7 @@ import { keepShakingHands } from '../../instruments/handshakes.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { expectDone, notesOf, summaryOf } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
@@ -26,7 +26,7 @@ afterAll(() => site.remove())
 
 test('all members use new certificates under load, without a restart or a failed request', async () => {
   const [before, started] = [await servedSerials(hosts), await startTimes(hosts)]
-  const clients = await clientsOf(site)
+  const clients = await loadClients(site)
   const recorder = await startRecorder(clients)
   const ports = hosts.map((host) => ({ host: labHost(host).address, port: 2379 }))
   const handshakes = keepShakingHands(ports, clients.tls ?? { ca: '' })
@@ -60,7 +60,8 @@ test('--only and --on limit the certificates that are replaced', async () => {
   const run = await site.run(['rotate-certs', '--only', 'peer', '--on', 'node2'])
   expect(run.code, run.stdout).toBe(0)
   expect(differing(before, await servedSerials(hosts))).toEqual(['node2 peer'])
-  expect(summaryOf(run).changed).toEqual(['node2'])
+  // The others get the revocation of its previous certificate.
+  expect(summaryOf(run).changed.toSorted()).toEqual(hosts)
   const admin = await adminSerial()
   const clients = await site.run(['rotate-certs', '--only', 'client'])
   expect(clients.code, clients.stdout).toBe(0)

@@ -5,13 +5,14 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset, nodes } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { summaryOf, stoppedMembers, eventText } from '../support/run-events.ts'
 import { differing, servedSerials, startTimes } from '../support/served-certificates.ts'
 import { newSite } from '../support/site.ts'
 
 /** The matrix and the fault trials rotate with the newest release. */
-const versions = ['3.3.25', '3.5.30']
+const versions = [labRelease['3.3'], '3.5.30']
 const hosts = nodes.slice(0, 3)
 const { skipped } = await prepareReleases()
 const gaps: string[] = []
@@ -33,7 +34,7 @@ describe.each(versions)('etcd %s', (version) => {
       const fresh = await site.run('up')
       expect(fresh.code, eventText(fresh)).toBe(0)
 
-      const clients = await clientsOf(site)
+      const clients = await loadClients(site)
       const [before, started] = [await servedSerials(hosts, clients.tls), await startTimes(hosts)]
       const recorder = await startRecorder(clients)
       onTestFinished(() => recorder.abandon())
@@ -45,7 +46,7 @@ describe.each(versions)('etcd %s', (version) => {
         const run = await site.run(['rotate-certs', '--ca', ...options], { timeoutMs: 300_000 })
         expect(run.code, eventText(run)).toBe(0)
         expect(new Set(stoppedMembers(run)).size).toBe(stoppedMembers(run).length)
-        recorder.use(await clientsOf(site))
+        recorder.use(await loadClients(site))
       }
       const report = await recorder.stop()
       expectUnharmed(report, { longestGapMs: 2000 + report.ownStallMs })

@@ -3,20 +3,22 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { loadClients } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
-import { eventsOf, summaryOf, problemText } from '../support/run-events.ts'
+import { eventsOf, expectProblem, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, nextJob, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.5.16', '3.7.5']
+const otherVersions = [labRelease['3.3'], '3.5.16', newestRelease]
 
-describe.each(cases(['3.6.18'], otherVersions))('etcd %s', (version) => {
+describe.each(cases([usualRelease], otherVersions))('etcd %s', (version) => {
   const hosts: NodeName[] =
-    version === '3.7.5' ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
+    version === newestRelease ? ['node1', 'node2', 'node3', 'node4', 'node5'] : ['node1', 'node2', 'node3']
   let site: Site
 
   beforeAll(async () => {
@@ -91,7 +93,7 @@ describe.each(cases(['3.6.18'], otherVersions))('etcd %s', (version) => {
     const before = await footprints(hosts)
     const refused = await other.run(['tls enable', '--continue', '--yes'])
     expect(refused.code, refused.stdout).toBe(3)
-    expect(problemText(refused)).toMatch(/etcd has a member node1 that the inventory does not have/)
+    expectProblem(refused, coded('member-not-in-inventory', 'node1'))
     expect(readFileSync(other.file, 'utf8')).toBe(source)
     expect(readdirSync(other.pki, { recursive: true })).toEqual(issued)
     expect(await footprints(hosts)).toEqual(before)
@@ -102,7 +104,7 @@ describe.each(cases(['3.6.18'], otherVersions))('etcd %s', (version) => {
     { timeout: 300_000 },
     async () => {
       site = await nextJob(site)
-      const recorder = await startRecorder(await clientsOf(site))
+      const recorder = await startRecorder(await loadClients(site))
       const run = await site.run(['tls enable', '--continue'], { timeoutMs: 280_000 })
       const report = await recorder.stop()
       expect(run.code, run.stdout + run.stderr).toBe(0)

@@ -13,13 +13,13 @@ import { keyPem } from '#pki/keys.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { freePorts } from '../../instruments/loopback-cluster.ts'
 import { mustRun } from '../../lab/process.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { leafRequest, sampleCa } from '../../unit/pki/samples.ts'
 import { verdictCases, type Path } from '../../unit/pki/verdict-cases.ts'
-import { tarballOf } from '../support/site.ts'
+import { fetchTarball } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 // Real etcd on loopback judges each certificate. The cases need no lab.
-const newest = '3.7.5'
 const folder = mkdtempSync(join(tmpdir(), 'verdicts-etcd-'))
 const ca = await sampleCa()
 const server = await makeLeaf(ca, leafRequest())
@@ -34,10 +34,12 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-describe.each(cases([newest], ['3.3.25', '3.4.23', '3.5.16', '3.5.37', '3.6.18']))('etcd %s', (version) => {
+describe.each(
+  cases([newestRelease], [labRelease['3.3'], labRelease['3.4'], '3.5.16', labRelease['3.5'], usualRelease]),
+)('etcd %s', (version) => {
   beforeAll(async () => {
     mkdirSync(join(folder, version))
-    await mustRun('tar', ['-C', join(folder, version), '--strip-components=1', '-xzf', await tarballOf(version)])
+    await mustRun('tar', ['-C', join(folder, version), '--strip-components=1', '-xzf', await fetchTarball(version)])
   })
 
   test.each(verdictCases)('%s is %s', async (name, verdict, make) => {
@@ -46,7 +48,7 @@ describe.each(cases([newest], ['3.3.25', '3.4.23', '3.5.16', '3.5.37', '3.6.18']
     const rejections = rejectionsOf({ ...leaf!, usages: ['clientAuth'] }, authorities)
     const isAccepted = await accepts(version, path)
     if (rejections.length === 0) expect(isAccepted).toBe(true)
-    if (version === newest)
+    if (version === newestRelease)
       expect([isAccepted, rejections.length === 0]).toEqual([verdict !== 'bad', verdict === 'good'])
     // A cluster that runs with such a certificate must get new ones. No release took these two, and members trust no CA above the issuer.
     if (isAccepted && authorities.length === 1 && !['ECDSA with SHA-1', 'an extension twice'].includes(name))

@@ -13,7 +13,7 @@ let site: Site
 
 beforeAll(async () => {
   await labReset(hosts)
-  site = await newSite({ nodes: hosts, settings: { metrics: 'extensive' } })
+  site = await newSite({ nodes: hosts, metricsPort: 2381, settings: { metrics: 'extensive' } })
 })
 afterAll(() => site.remove())
 

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -22,7 +23,7 @@ beforeAll(async () => {
     tls: { clients: { app: { cn: 'app', deliver } } },
   })
   for (const host of ['node1', 'node4'] as const) {
-    await installEtcdctl(host, '3.6.18')
+    await installEtcdctl(host, usualRelease)
     await hostOutput(host, 'mv /var/tmp/etcdctl /usr/local/bin/app')
   }
 }, 600_000)
@@ -80,7 +81,7 @@ test('auth enable exits with 4 if etcd keeps refusing a client', async () => {
 })
 
 test('certs revoke exits with 0, and status names the client that still uses the certificate', async () => {
-  await warningsOf(0, 'certs revoke', 'app', '--yes')
+  await warningsOf(0, 'certs revoke', 'app', '--yes', '--allow-downtime')
   const revoked = expect.stringContaining('it has a revoked certificate') as string
   await expect.poll(async () => (await clientStatus(site)).warnings, patience).toEqual(revoked)
 })

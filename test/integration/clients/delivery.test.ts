@@ -9,7 +9,7 @@ import { cutPort, healPorts, hostOutput, labHost, type NodeName } from '../../la
 import { hasConda } from '../support/conda.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 import { startVault } from '../support/vault.ts'
 import { clientStatus } from './verdicts.ts'
 import { withHosts } from './with-hosts.ts'
@@ -38,7 +38,7 @@ const rotate = (...more: string[]) => site.run(['rotate-certs', '--ca', '--no-sn
 const status = async (): Promise<ClusterStatus> => JSON.parse((await site.run('status')).stdout) as ClusterStatus
 
 async function expectDelivered(hosts = machines): Promise<void> {
-  const store = await storeOf(site)
+  const store = await openSiteStore(site)
   const leaf = store.leaf('app', 'client')
   for (const host of hosts)
     expect(await hostOutput(host, 'cd /etc/app/etcd; runuser -u ops cat ca.crt app.crt app.key')).toBe(
@@ -159,7 +159,7 @@ describe('tls enable and a CA rotation', () => {
   test('the rotation needs no pause if every client is reloaded', { timeout: 400_000 }, async () => {
     const run = await rotate()
     expect([run.code, eventsOf(run, 'pause')]).toEqual([0, []])
-    expect((await storeOf(site)).trusted).not.toContain(1)
+    expect((await openSiteStore(site)).trusted).not.toContain(1)
     await expectDelivered()
     expect(await reloads()).toEqual(['221', '221'])
   })

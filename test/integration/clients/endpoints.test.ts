@@ -12,7 +12,7 @@ import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { notesOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
-import { installEtcdctl, installPackages, settingsFor } from './programs.ts'
+import { installEtcdctl, installPackages, readSettingsFor } from './programs.ts'
 
 let site: Site
 let notes = ''
@@ -82,7 +82,7 @@ test.runIf(debianMissing() === undefined)(
     await installPackages('node1', ['dnsmasq-base'])
     const start = `cat >/etc/dnsmasq.conf; echo nameserver 127.0.0.1 >/etc/resolv.conf
       dnsmasq --no-resolv --local=/test/ --bind-interfaces --listen-address=127.0.0.1`
-    await hostOutput('node1', start, forDnsmasq(await settingsFor(site, 'dns')))
+    await hostOutput('node1', start, forDnsmasq(await readSettingsFor(site, 'dns')))
     // Without records, etcdctl would use the member on its own host.
     await hostOutput('node1', 'iptables -A OUTPUT -p tcp -d 127.0.0.1 --dport 2379 -j DROP')
     const others = (await prepareReleases()).ready

@@ -10,12 +10,13 @@ import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import type { Tls } from '../../instruments/grpc.ts'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, leadership } from '../support/cluster.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import { loadClients, leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site, SiteOptions } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
-import { installEtcdctl, installPackages, members, settingsFor, startOn } from './programs.ts'
+import { installEtcdctl, installPackages, members, readSettingsFor, startOn } from './programs.ts'
 import { clientStatus } from './verdicts.ts'
 
 const { address } = labHost('node4')
@@ -23,12 +24,7 @@ const url = `https://${address}:2379`
 const quota = { 'quota-backend-bytes': '16MiB' } as const
 const kinds = cases<[kind: string, options: Partial<SiteOptions>]>(
   [['/readyz on the client port', { settings: quota }]],
-  [
-    [
-      '/health on the metrics port',
-      { version: '3.4.23', settings: { ...quota, 'listen-metrics-urls': 'http://0.0.0.0:2381' } },
-    ],
-  ],
+  [['/health on the metrics port', { version: labRelease['3.4'], settings: quota, metricsPort: 2381 }]],
 )
 const patience = { timeout: 60_000, interval: 250 }
 /** Added to the printed file: a log of the member of each connection, and the results of the checks. */
@@ -54,7 +50,7 @@ for (const [kind, options] of kinds)
       const reloadWith = ['systemctl', 'try-reload-or-restart', 'haproxy']
       const haproxy = { cn: 'haproxy', deliver: { to: [address], directory: '/etc/haproxy/etcd', reloadWith } }
       site = await newCluster(members, { ...options, tls: { sans: [address], clients: { haproxy } } })
-      tls = (await clientsOf(site)).tls
+      tls = (await loadClients(site)).tls
     }, 600_000)
     afterAll(async () => {
       site.remove()
@@ -64,7 +60,7 @@ for (const [kind, options] of kinds)
     async function start(...args: string[]): Promise<void> {
       const install =
         'cat >/etc/haproxy/haproxy.cfg; haproxy -dW -c -f /etc/haproxy/haproxy.cfg && systemctl restart haproxy'
-      await hostOutput('node4', install, (await settingsFor(site, 'haproxy', ...args)) + instruments)
+      await hostOutput('node4', install, (await readSettingsFor(site, 'haproxy', ...args)) + instruments)
       await expect.poll(inUse, patience).toEqual(members)
     }
 
@@ -160,7 +156,7 @@ for (const [kind, options] of kinds)
       const fill =
         'for i in $(seq 40); do head -c 1000000 /dev/zero | etcdctl put big || break; done; etcdctl alarm list'
       expect(await hostOutput('node1', fill)).toContain('NOSPACE')
-      expect(await failuresDuring((await clientsOf(site)).tls, () => sleep(8000))).toEqual([])
+      expect(await failuresDuring((await loadClients(site)).tls, () => sleep(8000))).toEqual([])
       await expect.poll(inUse, patience).toEqual(members)
     })
 

@@ -46,7 +46,7 @@ test('a new password is announced, and up exits with 4 while a client uses the o
 
   site.env['DB_PASSWORD'] = 'Another-pa55word'
   expect((await site.run('plan')).stdout).toContain('the present password of db')
-  await expectEnd(site.run('up'), 4, /client-at-risk.*the present password of db[^]*keeps refusing requests/)
+  await expectEnd(site.run(['up', '--yes']), 4, /client-at-risk.*the present password of db[^]*login-failing.* as db/)
 })
 
 test(

@@ -7,7 +7,7 @@ import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-a
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, notesOf } from '../support/run-events.ts'
 import { nextJob, type Site } from '../support/site.ts'
-import { members, settingsFor } from './programs.ts'
+import { members, readSettingsFor } from './programs.ts'
 import { addSecondAddresses, clientStatus, clientWarnings } from './verdicts.ts'
 
 const { address } = labHost('node4')
@@ -83,7 +83,7 @@ let starts = 0
 
 async function restart(): Promise<void> {
   await hostOutput('node4', 'systemctl stop kube-apiserver || :; systemctl reset-failed')
-  await startApiserver('node4', await settingsFor(site, 'kube-apiserver'))
+  await startApiserver('node4', await readSettingsFor(site, 'kube-apiserver'))
   await expectStored(`start-${++starts}`)
 }
 

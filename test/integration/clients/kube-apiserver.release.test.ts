@@ -4,8 +4,8 @@ import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { askApiserver, canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
-import { storeOf } from '../support/store.ts'
-import { members, settingsFor } from './programs.ts'
+import { openSiteStore } from '../support/store.ts'
+import { members, readSettingsFor } from './programs.ts'
 
 const { address } = labHost('node4')
 
@@ -19,19 +19,18 @@ test.runIf(canGetApiserver)(
     const deliver = { to: [address], directory: '/etc/kubernetes/pki/etcd' }
     const site = await newCluster(members, { tls: { clients: { apiserver: { cn: 'apiserver', deliver } } } })
     onTestFinished(() => site.remove())
-    await startApiserver('node4', await settingsFor(site, 'kube-apiserver'))
+    await startApiserver('node4', await readSettingsFor(site, 'kube-apiserver'))
     await expectStored('first')
 
-    const previous = (await storeOf(site)).leaf('apiserver', 'client')?.serial ?? ''
+    const previous = (await openSiteStore(site)).leaf('apiserver', 'client')?.serial ?? ''
     await expectDone(site.run('rotate-certs'))
     await expectDone(site.run(['certs revoke', previous]))
-    await expectDone(site.run(['restart', '--yes']))
     await expectStored('renewed')
 
     const reloadWith = ['systemctl', 'try-restart', 'kube-apiserver']
     site.edit({ tls: { clients: { apiserver: { cn: 'apiserver', deliver: { ...deliver, reloadWith } } } } })
     await expectDone(site.run(['rotate-certs', '--ca', '--no-snapshot'], { timeoutMs: 400_000 }))
-    expect((await storeOf(site)).trusted).toEqual([2])
+    expect((await openSiteStore(site)).trusted).toEqual([2])
     await expectStored('new-ca')
   },
 )

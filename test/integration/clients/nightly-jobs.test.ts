@@ -4,12 +4,13 @@ import { join } from 'node:path'
 import { describe, expect, test, vi } from 'vitest'
 
 import type { ClusterStatus } from '#features/status/model.ts'
+import { coded } from '../../facts.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { allowReboots } from '../support/reboots.ts'
-import { eventsOf, expectDone, problemText, summaryOf } from '../support/run-events.ts'
+import { eventsOf, expectDone, expectProblem, problemText, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 import { withHosts } from './with-hosts.ts'
 
 const outside = labHost('node4').address
@@ -82,7 +83,7 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
     await expectDone(nightly(4000))
     expect(await serverCertificate()).not.toBe(before)
     expect(await reloads()).toBe(1)
-    const store = await storeOf(site)
+    const store = await openSiteStore(site)
     expect([store.generation, store.trusted]).toEqual([1, [1, 2]])
     const exported = readFileSync(join(store.folder, 'clients/byHand/byHand.crt'), 'utf8')
     expect(exported).toBe(store.leaf('byHand', 'client')?.certificate.pem)
@@ -92,14 +93,14 @@ describe('deliveries and a CA rotation', { timeout: 200_000 }, () => {
     await hostOutput('node4', 'mv /etc/app /etc/app.old; touch /etc/app')
     const held = await rotate('--continue')
     expect([held.code, problemText(held)]).toEqual([3, expect.stringContaining(`--allow-undelivered ${outside}`)])
-    expect((await storeOf(site)).generation).toBe(1)
+    expect((await openSiteStore(site)).generation).toBe(1)
     expect((await rotate('--continue', '--allow-undelivered', 'db9')).code).toBe(2)
     await hostOutput('node4', 'rm /etc/app; mv /etc/app.old /etc/app; touch /run/broken')
     expect(summaryOf(await rotate('--continue')).pausedAfter).toBe('certificates of the new CA')
     expect((await rotate('--no-pause')).code).toBe(3)
-    expect((await storeOf(site)).trusted).toEqual([1, 2])
+    expect((await openSiteStore(site)).trusted).toEqual([1, 2])
     await expectDone(rotate('--continue', '--allow-undelivered', outside))
-    expect((await storeOf(site)).trusted).toEqual([2])
+    expect((await openSiteStore(site)).trusted).toEqual([2])
     // The failed reload of the named machine has not held up this one.
     await hostOutput('node1', 'test -s /etc/app/.app.reloaded')
   })
@@ -140,7 +141,7 @@ describe('tls enable and exec --rolling', { timeout: 200_000 }, () => {
     await hostOutput(second, 'touch /run/go /run/fails')
     await hostOutput(first, 'touch /run/go')
     expect((await run).code).toBe(1)
-    expect(problemText(await site.run('up'))).toContain('exec --rolling is unfinished')
+    expectProblem(await site.run('up'), coded('operation-unfinished', 'exec --rolling'))
     expect(await nightly()).toMatchObject(silence)
     const before = await serverCertificate()
     await expectDone(nightly(4000))

@@ -9,13 +9,13 @@ const release = '1.1.2'
 
 /** Copies Node.js and the library etcd3 to the host, and returns the command that runs a script with them. */
 export async function installEtcd3(host: NodeName): Promise<string> {
-  const place = await cachedFolder(join(cache, 'etcd3', release), async (scratch) => {
+  const directory = await cachedFolder(join(cache, 'etcd3', release), async (scratch) => {
     const install = ['install', '--ignore-scripts', '--no-audit', '--prefix', scratch, `etcd3@${release}`]
     await mustRun('npm', install, { timeoutMs: 300_000 })
     return join(scratch, 'node_modules')
   })
   const { container } = labHost(host)
-  await mustRun('docker', ['cp', place, `${container}:/var/tmp/node_modules`])
+  await mustRun('docker', ['cp', directory, `${container}:/var/tmp/node_modules`])
   await mustRun('docker', ['cp', process.execPath, `${container}:/var/tmp/node`])
   return 'NODE_PATH=/var/tmp/node_modules /var/tmp/node'
 }

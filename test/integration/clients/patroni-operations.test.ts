@@ -17,8 +17,8 @@ import {
 } from '../support/postgres-pair.ts'
 import { eventsOf, eventText, notesOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
-import { members, settingsFor } from './programs.ts'
+import { openSiteStore } from '../support/store.ts'
+import { members, readSettingsFor } from './programs.ts'
 import { addSecondAddresses, clientStatus, clientWarnings } from './verdicts.ts'
 
 const both = pairHosts.map((host) => `${labHost(host).address} (patroni)`)
@@ -37,7 +37,7 @@ describe.runIf(debianMissing() === undefined)('two instances of PostgreSQL under
   })
 
   test('tls enable names Patroni until its restart, and no row is lost', async () => {
-    await startPair(await settingsFor(site, 'patroni'))
+    await startPair(await readSettingsFor(site, 'patroni'))
     site.edit({ tls: { mode: 'mutual', clients: { patroni: { cn: 'patroni', deliver: pairDelivery } } } })
     const paused = await run('tls enable', '--no-snapshot')
     expect(notesOf(paused)).toContain('Patroni needs a restart')
@@ -62,7 +62,7 @@ describe.runIf(debianMissing() === undefined)('two instances of PostgreSQL under
     const before = await state()
     const rotated = await run('rotate-certs', '--ca', '--no-snapshot')
     expect(clientWarnings(rotated)).toBe('')
-    expect((await storeOf(site)).trusted).toEqual([2])
+    expect((await openSiteStore(site)).trusted).toEqual([2])
     // Patroni must renew its lock with the new files.
     const journal = async () => (await onBoth('journalctl -u patroni -o cat')).join('')
     const renewals = async () => (await journal()).split('the leader with the lock').length
@@ -98,7 +98,7 @@ describe.runIf(debianMissing() === undefined)('two instances of PostgreSQL under
       expect(status.warnings).toContain(client)
     }
 
-    await configurePair(await settingsFor(site, 'patroni'))
+    await configurePair(await readSettingsFor(site, 'patroni'))
     await Promise.all(pairHosts.map((host) => hostOutput(host, 'systemctl restart patroni')))
     await expect.poll(() => clientStatus(site), { timeout: 90_000, interval: 2000 }).toEqual({ code: 0, warnings: '' })
   })
@@ -112,7 +112,7 @@ async function run(...words: string[]): ReturnType<Site['run']> {
 
 /** Restarts the replica first, so that it has all rows if it takes over. */
 async function restartWithNewSettings(): Promise<void> {
-  await configurePair(await settingsFor(site, 'patroni'))
+  await configurePair(await readSettingsFor(site, 'patroni'))
   const [primary = 'db1'] = await primaries()
   const replica: Instance = primary === 'db1' ? 'db2' : 'db1'
   for (const name of [replica, primary]) {

@@ -10,12 +10,12 @@ import { cache } from '../../lab/folders.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { ownApt } from '../../lab/releases/apt.ts'
-import { tarballOf, type Site } from '../support/site.ts'
+import { fetchTarball, type Site } from '../support/site.ts'
 
 export const members: NodeName[] = ['node1', 'node2', 'node3']
 
 /** Returns what `endpoints --for` prints. */
-export async function settingsFor(site: Site, ...args: string[]): Promise<string> {
+export async function readSettingsFor(site: Site, ...args: string[]): Promise<string> {
   const command = ['endpoints', '-i', site.file, '--for', ...args]
   const { code, stdout, stderr } = await runEtcdDeploy(command, { timeoutMs: 60_000, env: site.env })
   expect(code, stderr).toBe(0)
@@ -24,7 +24,7 @@ export async function settingsFor(site: Site, ...args: string[]): Promise<string
 
 /** Copies the etcdctl of a release to the host, and returns the command that runs it. */
 export async function installEtcdctl(host: NodeName, version: string): Promise<string> {
-  await mustRun('docker', ['cp', await tarballOf(version), `${labHost(host).container}:/var/tmp/etcd.tar.gz`])
+  await mustRun('docker', ['cp', await fetchTarball(version), `${labHost(host).container}:/var/tmp/etcd.tar.gz`])
   await hostOutput(host, "cd /var/tmp; tar -xzf etcd.tar.gz --strip-components=1 --wildcards '*/etcdctl'")
   return 'ETCDCTL_API=3 /var/tmp/etcdctl --dial-timeout 15s --command-timeout 15s'
 }
@@ -33,10 +33,10 @@ export async function installEtcdctl(host: NodeName, version: string): Promise<s
 export async function installPackages(host: NodeName, names: readonly string[]): Promise<void> {
   const installed = await hostOutput(host, 'cat /var/lib/dpkg/status')
   const sum = createHash('sha256').update(installed).digest('hex').slice(0, 12)
-  const place = join(cache, 'packages', `${names.join('+')}-${sum}`)
-  await cachedFolder(place, (scratch) => download(scratch, names, installed))
+  const directory = join(cache, 'packages', `${names.join('+')}-${sum}`)
+  await cachedFolder(directory, (scratch) => download(scratch, names, installed))
   const { container } = labHost(host)
-  await mustRun('docker', ['cp', place, `${container}:/var/tmp/packages`])
+  await mustRun('docker', ['cp', directory, `${container}:/var/tmp/packages`])
   // With its sources, apt would try for minutes to download the same files.
   const script = `printf '#!/bin/sh\\nexit 101\\n' >/usr/sbin/policy-rc.d; chmod 755 /usr/sbin/policy-rc.d
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io \\

@@ -1,5 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { hostOutput, labHost, labReset, onHost } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
@@ -75,7 +76,7 @@ async function watchWith(client: string): Promise<void> {
 
 /** Returns the members that the command has restarted. */
 async function expectPause(client: string, ...words: string[]): Promise<string[]> {
-  const run = await expectEnd(site.run([...words, '--yes'], { timeoutMs: 400_000 }), 4, /paused before the restart/)
+  const run = await expectEnd(site.run([...words, '--yes'], { timeoutMs: 400_000 }), 4, coded('client-rejected'))
   expect(problemText(run)).toContain(`${address} (app`)
   expect(summaryOf(run).pausedAfter).toMatch(/^the restart of node/)
   expect(await hostOutput('node4', `${client} put a b`)).toBe('OK\n')

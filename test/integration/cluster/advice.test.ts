@@ -9,12 +9,12 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { installShortLived } from '../support/short-lived.ts'
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const at = (name: NodeName) => ({ address: labHost(name).address })
@@ -43,12 +43,17 @@ test('rotate-certs --ca delivers although a handshake gets no answer', async () 
   await expectDelivered()
 })
 
-test('rotate-certs delivers although a handshake fails', async () => {
+test('rotate-certs delivers although a handshake fails, and leaves the revocation to the next up', async () => {
   await withoutHandshake('REJECT --reject-with tcp-reset', async () => {
     const run = await site.run('rotate-certs')
     expect(problemsOf(run), eventText(run)).toMatchObject([{ message: 'the TLS handshake with node2 failed' }])
   })
   await expectDelivered()
+
+  const unrevoked = async () => (await status()).warnings.filter(({ code }) => code === 'keys-not-revoked')
+  expect(await unrevoked()).toMatchObject([{ severity: 'attention' }])
+  await expectDone(site.run('up'))
+  expect(await unrevoked()).toEqual([])
 })
 
 test('the advice for a changed paths.data moves the data while every write succeeds', async () => {
@@ -56,7 +61,7 @@ test('the advice for a changed paths.data moves the data while every write succe
   site.edit({ nodes: { ...site.inventory.nodes, node2: { ...at('node2'), paths: { data: '/srv/disk/etcd' } } } })
   const advice = adviceOf(await site.run('up'), 'data-path-changed')
   expect(advice.map(([command]) => command)).toEqual(['stop', 'exec', 'up'])
-  const recorder = await startRecorder(await clientsOf(site))
+  const recorder = await startRecorder(await loadClients(site))
   try {
     for (const args of advice) await expectDone(follow(args))
     expectUnharmed(await recorder.stop())
@@ -138,7 +143,7 @@ async function withoutHandshake(target: string, work: () => Promise<void>): Prom
 }
 
 async function expectDelivered(): Promise<void> {
-  const store = await storeOf(site)
+  const store = await openSiteStore(site)
   expect(await hostOutput('node3', 'cat /etc/app/ca.crt /etc/app/app.crt')).toBe(
     `${bundleOf(store.trust().client)}${store.leaf('app', 'client')?.certificate.pem}`,
   )

@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { expectDone, problemText } from '../support/run-events.ts'
+import { expectDone, expectProblem, problemText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -46,7 +47,7 @@ describe('deleted data', () => {
       for (const command of ['up', 'restart']) {
         const run = await site.run([command, '--yes'])
         expect(run.code, run.stdout).toBe(3)
-        expect(problemText(run)).toMatch(/was deleted while the member runs/)
+        expectProblem(run, coded('data-deleted'))
         expect(problemText(run)).not.toMatch(/etcd-deploy down/)
       }
       await expectDone(site.run(['snapshot save', `${site.folder}/kept.db`]))

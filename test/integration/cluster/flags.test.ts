@@ -10,19 +10,20 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import pLimit from 'p-limit'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { type Flag, flags, hasFlag } from '#etcd/releases/flags.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import { envName } from '#etcd/settings/env-line.ts'
-import { type Flag, flags, hasFlag } from '#etcd/settings/flags.ts'
 import { readValue } from '#etcd/settings/setting-values.ts'
 import { checkSettings } from '#etcd/settings/settings.ts'
 import { mustRun } from '../../lab/process.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { cases } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
 const releases = cases(
-  ready.filter(({ version }) => version === '3.6.18'),
-  ready.filter(({ version }) => version !== '3.6.18'),
+  ready.filter(({ version }) => version === usualRelease),
+  ready.filter(({ version }) => version !== usualRelease),
 )
 const folder = mkdtempSync(join(tmpdir(), 'flags-etcd-'))
 const limit = pLimit(2)

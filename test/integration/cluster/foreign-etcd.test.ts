@@ -1,8 +1,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { expectDone, problemText } from '../support/run-events.ts'
+import { expectDone, expectProblem, problemText } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -46,7 +47,7 @@ describe('data that the inventory does not describe', () => {
       await hostOutput('node1', 'systemctl stop other')
       const stopped = await site.run(['member add', 'node1'])
       expect(stopped.code).toBe(3)
-      expect(problemText(stopped)).toMatch(/nothing shows that it belongs to cluster test/)
+      expectProblem(stopped, coded('foreign-data', 'test'))
       expect(problemText(stopped)).not.toMatch(/\b(mv|rm) /)
       await hostOutput('node1', 'systemctl start other; sleep 2; /root/etcdctl get whose | grep other')
     },
@@ -62,7 +63,7 @@ describe('data that the inventory does not describe', () => {
       for (const command of [['plan'], ['restart', '--yes'], ['down', '--yes']]) {
         const run = await site.run(command)
         expect(run.code, run.stdout).toBe(3)
-        expect(problemText(run)).toMatch(/have their data in \/var\/lib\/etcd, but the inventory sets paths\.data to/)
+        expectProblem(run, coded('data-path-changed', '/var/lib/etcd', 'paths.data'))
         expect(problemText(run)).not.toMatch(/etcd-deploy down/)
       }
       const [, line = ''] = movesData.exec(problemText(await site.run('plan'))) ?? []
@@ -76,8 +77,8 @@ describe('data that the inventory does not describe', () => {
 
   test('after an edit of service.name the cluster still counts as created by etcd-deploy', async () => {
     site.edit({ service: { name: 'etcd2' } })
-    const words = problemText(await site.run('plan'))
-    expect(words).toMatch(/is etcd\.service on this host, but the inventory sets service\.name to etcd2/)
-    expect(words).not.toMatch(/set up by hand/)
+    const plan = await site.run('plan')
+    expectProblem(plan, coded('service-name-changed', 'etcd.service', 'service.name', 'etcd2'))
+    expect(problemText(plan)).not.toMatch(/set up by hand/)
   })
 })

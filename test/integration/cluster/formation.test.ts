@@ -117,8 +117,8 @@ if (!isReleaseRun)
       expect(code, stdout).toBe(0)
       const plan = stdout.split('\n').find((line) => line.includes('"type":"plan"')) ?? ''
       const { pki, waves } = JSON.parse(plan) as { pki: string[]; waves: { host: string; what: string }[][] }
-      // Each host needs a server and a peer certificate, and the controller the one of the admin.
-      expect(pki).toEqual(['make the CA', 'issue 7 certificates'])
+      // Each host needs a server, a peer and an admin certificate, and the controller one of its own.
+      expect(pki).toEqual(['make the CA', 'issue 10 certificates'])
       const starts = waves.findIndex((wave) => wave.some(({ what }) => what === 'start the member'))
       expect(waves[starts]?.map(({ host, what }) => [host, what])).toEqual([
         ...hosts.flatMap((host) => [

@@ -7,6 +7,7 @@ import { beforeAll, beforeEach, afterEach, expect, test } from 'vitest'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 
@@ -36,12 +37,12 @@ function run(args: string[]): Promise<Run> {
 
 function flags(...more: string[]): string[] {
   const nodes = hosts.map((name) => `${name}=${labHost(name).address}`).join(' ')
-  return ['init', '--cluster', 'test', '--etcd', '3.6.18', '--nodes', nodes, '--key', stateFiles.key, ...more]
+  return ['init', '--cluster', 'test', '--etcd', usualRelease, '--nodes', nodes, '--ssh-key', stateFiles.key, ...more]
 }
 
 test('init tests the hosts and writes an inventory that up accepts', async () => {
   const before = await footprints(hosts)
-  const { code, stdout, stderr } = await run(flags('--user', 'deploy', '--json'))
+  const { code, stdout, stderr } = await run(flags('--ssh-user', 'deploy', '--json'))
   expect(code, stdout + stderr).toBe(0)
   const result = JSON.parse(stdout) as { hosts: { host: string; where: string; systemd: number }[] }
   expect(result.hosts.map(({ host, where }) => `${host} ${where}`)).toEqual(
@@ -54,7 +55,7 @@ test('init tests the hosts and writes an inventory that up accepts', async () =>
   expect(shown.code, shown.stderr).toBe(0)
   // The hosts of the lab cannot download etcd's releases.
   const { ready } = await prepareReleases()
-  const tarball = ready.find(({ version }) => version === '3.6.18')?.tarball
+  const tarball = ready.find(({ version }) => version === usualRelease)?.tarball
   const file = join(folder, 'inventory.ts')
   const text = readFileSync(file, 'utf8').replace(/\}\)\n$/, `  binaries: { file: ${JSON.stringify(tarball)} },\n})\n`)
   writeFileSync(file, text)
@@ -64,7 +65,7 @@ test('init tests the hosts and writes an inventory that up accepts', async () =>
 })
 
 test('init names a host on which the user cannot become root, and writes nothing', async () => {
-  const { code, stderr } = await run(flags('--user', 'ops'))
+  const { code, stderr } = await run(flags('--ssh-user', 'ops'))
   expect(code, stderr).toBe(1)
   for (const host of hosts) expect(stderr).toContain(host)
   expect(stderr).toMatch(/sudo asks for a password/)
@@ -72,7 +73,7 @@ test('init names a host on which the user cannot become root, and writes nothing
 })
 
 test('init accepts the password of sudo in a file', async () => {
-  const { code, stderr } = await run(flags('--user', 'ops', '--sudo', `file:${stateFiles.opsPassword}`))
+  const { code, stderr } = await run(flags('--ssh-user', 'ops', '--ssh-sudo', `file:${stateFiles.opsPassword}`))
   expect(code, stderr).toBe(0)
   expect(readFileSync(join(folder, 'inventory.ts'), 'utf8')).toContain(
     `password: { file: '${stateFiles.opsPassword}' }`,
@@ -81,10 +82,10 @@ test('init accepts the password of sudo in a file', async () => {
 
 test('without a terminal init refuses unknown host keys with exit code 3, unless a flag accepts them', async () => {
   writeFileSync(join(home, '.ssh/known_hosts'), '')
-  const refused = await run(flags('--user', 'root', '--sudo', 'no'))
+  const refused = await run(flags('--ssh-user', 'root', '--ssh-sudo', 'no'))
   expect(refused.code, refused.stderr).toBe(3)
   expect(existsSync(join(folder, 'inventory.ts'))).toBe(false)
-  const accepted = await run(flags('--user', 'root', '--sudo', 'no', '--accept-new-host-keys'))
+  const accepted = await run(flags('--ssh-user', 'root', '--ssh-sudo', 'no', '--accept-new-host-keys'))
   expect(accepted.code, accepted.stderr).toBe(0)
   expect(readFileSync(join(home, '.ssh/known_hosts'), 'utf8')).toContain(labHost('node1').address)
 })

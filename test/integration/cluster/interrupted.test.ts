@@ -5,10 +5,10 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { administratorAtHost } from '#base/own-user.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { difference, lockIsFree, listFiles, temporaryIn } from '../kill/leftovers.ts'
+import { difference, lockIsFree, listFiles, listTemporaryFiles } from '../kill/leftovers.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import { expectDone, summaryOf, eventText, problemText } from '../support/run-events.ts'
+import { eventText, expectDone, expectProblem, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -63,9 +63,10 @@ test('of two simultaneous controllers one is refused, and its message names the 
   const refused = await site.run('up')
   first.signal('SIGCONT')
   expect(refused.code, eventText(refused)).toBe(3)
-  expect(problemText(refused)).toMatch(
-    new RegExp(`another run is changing this cluster[^]*held by ${administratorAtHost()}, etcd-deploy up, since 20`),
-  )
+  expectProblem(refused, {
+    code: 'cluster-locked',
+    answered: expect.stringContaining(`${administratorAtHost()}, etcd-deploy up, since 20`),
+  })
   expect(summaryOf(refused)).toMatchObject({ changed: [], restarted: [] })
   const done = await first.ended
   expect(done.code, done.output).toBe(0)
@@ -107,7 +108,7 @@ async function expectNothingLeft(): Promise<void> {
     const other = difference(placed[index], await listFiles(host))
     expect(other, `what is on ${host}: ${other.join('; ')}`).toEqual([])
   }
-  expect(temporaryIn(site.folder)).toEqual([])
+  expect(listTemporaryFiles(site.folder)).toEqual([])
 }
 
 async function expectData(): Promise<void> {

@@ -1,10 +1,10 @@
 import { describe, expect, onTestFinished, test } from 'vitest'
 
 import type { NodeOptions } from '#inventory/define.ts'
-import { readCertificate } from '#pki/certificate.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, type NodeName } from '../../lab/lab.ts'
 import { expectDone, eventText } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
+import { clientLeaf } from '../support/store.ts'
 
 const hosts = ['node1', 'node2', 'node3'] as const
 const at = (host: NodeName): string => labHost(host).address
@@ -51,7 +51,8 @@ describe('a new cluster', () => {
       const site = await newSite({ nodes: ['node1'] })
       onTestFinished(() => site.remove())
       const node1 = { address: 'localhost', ssh: { host: at('node1') } }
-      site.edit({ nodes: { node1 }, tls: { ipAddresses: false } })
+      const tls = { ipAddresses: false, clients: { app: { cn: 'app' } } }
+      site.edit({ nodes: { node1 }, tls })
       await expectDone(site.run(['up', '--yes']))
       expect(await clientSockets('node1')).toEqual(['127.0.0.1:2379'])
       await hostOutput('node1', 'etcdctl snapshot save /root/now.db')
@@ -63,15 +64,19 @@ describe('a new cluster', () => {
       const plan = await site.run(['plan', '--detailed-exitcode'])
       expect([plan.code, eventText(plan)]).toEqual([0, expect.stringContaining('listens on all addresses')])
 
-      const own = '--cacert /etc/etcd-admin/ca.crt --cert /root/peer.crt --key /root/peer.key'
+      const app = await clientLeaf(site, 'app')
+      await hostOutput('node1', 'cat >/root/app.crt', app.certificate.pem)
+      await hostOutput('node1', 'cat >/root/app.key', app.key.reveal())
       await hostOutput('node1', 'cp /etc/etcd/tls/peer.* /root/')
+      expect(await isAccepted('peer')).toBe(true)
+      // A rotation revokes the previous certificates of members, but not those of clients.
       await expectDone(site.run(['rotate-certs', '--yes']))
-      await hostOutput('node1', `etcdctl ${own} get a`)
-      const { serial } = readCertificate(await hostOutput('node1', 'cat /root/peer.crt'))
-      site.edit({ tls: { ipAddresses: false, revoked: [serial] } })
+      expect([await isAccepted('peer'), await isAccepted('app')]).toEqual([false, true])
+
+      site.edit({ tls: { ...tls, revoked: [app.serial] } })
       expect((await site.run(['plan', '--detailed-exitcode'])).code).toBe(4)
       await expectDone(site.run(['up', '--yes']))
-      expect((await onHost('node1', `etcdctl ${own} get a`)).code).not.toBe(0)
+      expect(await isAccepted('app')).toBe(false)
       await expectDone(site.run(['plan', '--detailed-exitcode']))
     },
   )
@@ -79,4 +84,10 @@ describe('a new cluster', () => {
 
 async function clientSockets(host: NodeName): Promise<string[]> {
   return ((await hostOutput(host, 'ss -Hltn')).match(/\S+:2379\b/g) ?? []).toSorted()
+}
+
+/** Whether the member on node1 accepts the certificate /root/NAME.crt. */
+async function isAccepted(name: string): Promise<boolean> {
+  const files = `--cacert /etc/etcd-admin/ca.crt --cert /root/${name}.crt --key /root/${name}.key`
+  return (await onHost('node1', `etcdctl ${files} get a`)).code === 0
 }

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 
 import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import {
   cutPort,
@@ -14,7 +15,7 @@ import {
   type NodeName,
 } from '../../lab/lab.ts'
 import { footprints } from '../support/footprint.ts'
-import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
+import { eventsOf, expectProblem, expectReported, problemText, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -55,7 +56,7 @@ test('problems of several hosts are reported together', async () => {
   const run = await stopped(() => site.run('up'), 3)
   expectReported('problems of several hosts', run)
   const byHost = Object.groupBy(problemsOf(run), ({ host = '' }) => host)
-  expect(byHost['node1']?.map(({ message }) => message)).toEqual(['another program uses the peer port 2380'])
+  expect(byHost['node1']).toMatchObject([coded('port-in-use', 'peer', 2380)])
   expect(byHost['node2']?.map(({ message }) => message)).toContain('/var/lib/etcd is not a directory')
   expect(byHost['node3']).toHaveLength(1)
   expect(byHost['node3']?.[0]?.message).toMatch(/nobody/)
@@ -69,8 +70,8 @@ describe('files and programs of others', () => {
     onTestFinished(async () => void (await hostOutput('node1', 'systemctl stop my-etcd; rm -r /srv/hand-made')))
     const site = await siteFor()
     const run = await stopped(() => site.run('up'), 3)
-    expect(problemsOf(run).map(({ host, message }) => [host, message])).toEqual([
-      ['node1', 'another etcd runs here, as unit my-etcd.service, and uses the client port 2379'],
+    expect(problemsOf(run)).toMatchObject([
+      { ...coded('foreign-etcd', 'my-etcd.service', 'client', 2379), host: 'node1' },
     ])
     expect(problemText(run)).toMatch(/etcd-deploy adopt/)
     expectReported('another etcd on the host', run)
@@ -81,9 +82,9 @@ describe('files and programs of others', () => {
     onTestFinished(async () => void (await hostOutput('node2', 'rm -r /opt/etcd /etc/etcd')))
     const site = await siteFor()
     const run = await stopped(() => site.run('up'), 3)
-    expect(problemsOf(run).map(({ host, message }) => [host, message])).toEqual([
-      ['node2', '/opt/etcd/bin/etcd already exists and was not created by etcd-deploy'],
-      ['node2', '/etc/etcd/etcd.conf.yml already exists and was not created by etcd-deploy'],
+    expect(problemsOf(run)).toMatchObject([
+      { ...coded('foreign-file', '/opt/etcd/bin/etcd'), host: 'node2' },
+      { ...coded('foreign-file', '/etc/etcd/etcd.conf.yml'), host: 'node2' },
     ])
     expectReported('existing files of another program', run)
   })
@@ -114,8 +115,8 @@ test('reports a blocked peer port within seconds, before anything is changed', a
   const site = await siteFor()
   const run = await stopped(() => site.run('up'))
   expect(run.seconds).toBeLessThan(10)
-  expect(problemText(run)).toMatch(/node1 cannot connect to the peer port of node2/)
-  expect(problemText(run)).toMatch(/node3 cannot connect to the peer port of node2/)
+  expectProblem(run, coded('peer-port-blocked', 'node1', 'node2'))
+  expectProblem(run, coded('peer-port-blocked', 'node3', 'node2'))
   expect(problemText(run)).toMatch(/open TCP port 2380 on node2/)
   expectReported('a blocked peer port', run)
   // The message names the command that opens the port, but etcd-deploy does not change the firewall.
@@ -129,7 +130,7 @@ test('a peer port that a firewall rejects, as firewalld does, does not count as 
   await hostOutput('node2', `iptables -w -I ${rule}`)
   const site = await siteFor()
   const run = await stopped(() => site.run('up'))
-  expect(problemText(run)).toMatch(/node1 cannot connect to the peer port of node2: a firewall rejects it/)
+  expectProblem(run, coded('peer-port-blocked', 'node1', 'node2', 'rejects'))
   expectReported('a peer port that a firewall rejects', run)
 })
 
@@ -138,7 +139,7 @@ test('reports an address that the host does not have', async () => {
   const ssh = { host: labHost('node3').address }
   site.edit({ nodes: { ...site.inventory.nodes, node3: { address: spareAddress(77), ssh } } })
   const run = await stopped(() => site.run('up'))
-  expect(problemText(run)).toContain(`the host does not have the address ${spareAddress(77)}`)
+  expectProblem(run, coded('address-missing', spareAddress(77)))
   expectReported('an address that the host does not have', run)
 })
 

@@ -4,11 +4,13 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { readCertificates } from '#pki/certificate.ts'
+import { coded } from '../../facts.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, spareAddress, type NodeName } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { footprints } from '../support/footprint.ts'
 import { holdLock } from '../support/hold-lock.ts'
-import { expectReported, expectDone, problemsOf, problemText } from '../support/run-events.ts'
+import { expectDone, expectProblem, expectReported, problemText, problemsOf } from '../support/run-events.ts'
 import { copyFolder, newSite, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -78,7 +80,7 @@ describe('certificates', () => {
     const laptop = await copyOfSite()
     replacePki(laptop, olderPki)
     const run = await refused(() => laptop.run('up'))
-    expect(problemText(run)).toMatch(/is an older copy/)
+    expectProblem(run, coded('pki-outdated'))
     expectReported('an older copy of pki/', run)
   })
 
@@ -88,7 +90,7 @@ describe('certificates', () => {
     const laptop = await copyOfSite()
     replacePki(laptop, other.pki)
     const run = await refused(() => laptop.run('up'))
-    expect(problemText(run)).toMatch(/trusts another CA/)
+    expectProblem(run, coded('pki-of-another'))
     expectReported('pki/ of another cluster', run)
   })
 })
@@ -125,7 +127,7 @@ describe('data', () => {
     await Promise.all(hosts.map((host) => hostOutput(host, forget)))
     onTestFinished(async () => void (await Promise.all(hosts.map((host) => hostOutput(host, remember)))))
     // Only pki/ still has a record of the cluster.
-    expect(problemText(await refused(() => site.run('up')))).toMatch(/member's data is gone/)
+    expectProblem(await refused(() => site.run('up')), coded('data-missing'))
   })
 
   test('data that etcd-deploy did not create is not touched', async () => {
@@ -136,7 +138,7 @@ describe('data', () => {
     expectReported('data that etcd-deploy did not create', run)
     await hostOutput(spare, 'rm -rf /var/lib/etcd; mkdir /var/lib/etcd; echo photos >/var/lib/etcd/holiday.jpg')
     const photos = await refused(() => other.run('up'), [spare])
-    expect(problemText(photos)).toMatch(/contains files that are not etcd's\n.*\nholiday.jpg/)
+    expectProblem(photos, { code: 'data-directory-used', answered: 'holiday.jpg' })
     expectReported('other files in the data directory', photos)
   })
 
@@ -161,9 +163,9 @@ describe('data', () => {
 describe('edits of the inventory that need another command than up', () => {
   test('another version needs upgrade', async () => {
     const copy = await copyOfSite()
-    copy.edit({ version: '3.7.5' })
+    copy.edit({ version: labRelease['3.7'] })
     const run = await refused(() => copy.run('up'))
-    expect(problemText(run)).toMatch(/etcd 3\.6\.18 runs here, but the inventory sets 3\.7\.5/)
+    expectProblem(run, coded('version-differs', site.inventory.version, labRelease['3.7']))
     expectReported('another version in the inventory', run)
   })
 

@@ -78,15 +78,15 @@ test('a custom step between the built-in ones stops one member at a time, and ne
   const file = join(site.folder, 'mine.ts')
   writeFileSync(
     file,
-    `import { answerOf, configuration, definePlaybook, reachedHosts, stage, start, withAnswer, type Step, type Wanted, type Seen } from 'etcd-deploy'
-const mark: Step<Wanted, Seen> = {
+    `import { answerOf, configuration, definePlaybook, reachedHosts, stage, start, withAnswer, type Step, type DesiredState, type ObservedState } from 'etcd-deploy'
+const mark: Step<DesiredState, ObservedState> = {
   name: 'mark',
-  look: { name: 'mark', script: { text: 'cat /etc/marked 2>/dev/null || :' } },
-  next: (_, seen) => reachedHosts(seen).flatMap(([host, on]) => answerOf(on, 'mark')?.stdout === "it's $(so)" ? [] : [{
+  probe: { name: 'mark', script: { text: 'cat /etc/marked 2>/dev/null || :' } },
+  next: (_, observed) => reachedHosts(observed).flatMap(([host, hostState]) => answerOf(hostState, 'mark')?.stdout === "it's $(so)" ? [] : [{
     host, what: 'mark the host', why: 'not marked', takesDown: host,
     script: { text: 'systemctl restart etcd.service; printf %s "$1" >/etc/marked', args: ["it's $(so)"] },
     timeoutMs: 60_000,
-    predict: (before: Seen) => withAnswer(before, host, 'mark', "it's $(so)"),
+    predict: (before: ObservedState) => withAnswer(before, host, 'mark', "it's $(so)"),
   }]),
 }
 export default definePlaybook({ name: 'mark', stages: [stage('marked', [configuration, start, mark])] })

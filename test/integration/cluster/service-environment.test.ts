@@ -1,9 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { eventsOf, expectDone, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
+import { eventsOf, expectDone, expectProblem, problemText, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -73,9 +74,7 @@ describe('a newer etcd-deploy with a changed unit', () => {
 
     const plan = await site.run('plan --detailed-exitcode')
     expect(plan.code, plan.stdout).toBe(0)
-    expect(eventsOf(plan, 'warning')).toMatchObject([
-      { host: hosts.join(', '), message: expect.stringContaining('previous unit') },
-    ])
+    expect(eventsOf(plan, 'warning')).toMatchObject([{ host: hosts.join(', '), code: 'restart-pending' }])
     const status = await site.run('status')
     expect(status.code, status.stdout).toBe(0)
     expect(status.stdout).toContain('previous unit')
@@ -97,7 +96,7 @@ describe('a newer etcd-deploy with a changed unit', () => {
     site.edit({ service: { dropIn: ['Requires=vpn.service getty@tty9.service', 'Requires='] } })
     const refused = await site.run('up')
     expect(refused.code, refused.stdout).toBe(3)
-    expect(problemText(refused)).toContain('requires vpn.service, which does not exist')
+    expectProblem(refused, { ...coded('required-unit-missing', 'vpn.service'), answered: 'LoadState=not-found' })
     expect(problemText(refused)).not.toContain('getty')
     expect(await onAll('grep -c vpn /etc/systemd/system/etcd.service || :')).toEqual(['0', '0', '0'])
     await expectDone(site.run('rotate-certs'))
@@ -152,9 +151,7 @@ describe('hosts with another way to the network', () => {
     )
     const first = await site.run(['restart', '--on', 'node1', '--yes'])
     expect(first.code, first.stdout).toBe(1)
-    expect(problemText(first)).toContain(
-      `cannot connect to node2, node3: it connects from ${second}, which is not in its certificate`,
-    )
+    expectProblem(first, coded('member-cannot-dial', 'node2, node3', second))
     // Otherwise each attempt would disconnect one more member.
     expect(summaryOf(await site.run(['restart', '--yes'])).restarted).toEqual(['node1'])
     await expectHealthy('node1')

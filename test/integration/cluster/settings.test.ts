@@ -4,7 +4,7 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { runEtcdDeploy } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
+import { loadClients, expectHealthy, leadership } from '../support/cluster.ts'
 import { footprint, footprints } from '../support/footprint.ts'
 import { eventsOf, eventText, expectDone, summaryOf, stoppedMembers, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -46,7 +46,7 @@ test('plan --json lists every wave, and differences only change the exit code wi
 test('new settings restart one member at a time, and the leader last, after it has handed over the leadership', async () => {
   const before = await leadership('node1')
   const beganS = Math.floor(Date.now() / 1000)
-  const recorder = await startRecorder(await clientsOf(site))
+  const recorder = await startRecorder(await loadClients(site))
   const run = await site.run('up')
   const report = await recorder.stop()
   expect(run.code, run.stdout).toBe(0)

@@ -2,10 +2,10 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { hostOutput, onHost } from '../../lab/lab.ts'
-import { foundSite } from '../adoption/found-site.ts'
+import { unmanagedSite } from '../adoption/found-site.ts'
 
 test("diagnose reads Debian's etcd 3.4, with its plain log, before it is converted", async () => {
-  const site = await foundSite('debian', ['node1'])
+  const site = await unmanagedSite('debian', ['node1'])
   onTestFinished(() => site.remove())
   const { run: adopted } = await site.look()
   expect(adopted.code, adopted.stdout).toBe(0)

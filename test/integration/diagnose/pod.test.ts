@@ -1,12 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest'
 
 import type { DiagnosisJson } from '#features/diagnose/model.ts'
-import type { FoundKind } from '../../found/found.ts'
+import type { UnmanagedKind } from '../../found/found.ts'
 import { installKubelet } from '../../found/kubelet/install.ts'
 import { installRelease, startUnit, writeFiles } from '../../found/on-hosts.ts'
 import { untilAnswering } from '../../found/until-answering.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
-import { foundSite } from '../adoption/found-site.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import { unmanagedSite } from '../adoption/found-site.ts'
 
 const url = `http://${labHost('node1').address}`
 const manifest = `apiVersion: v1
@@ -25,16 +26,16 @@ spec:
     - --listen-peer-urls=${url}:2380
     - --initial-advertise-peer-urls=${url}:2380
     - --initial-cluster=node1=${url}:2380
-    image: registry.k8s.io/etcd:3.6.18-0
+    image: registry.k8s.io/etcd:${usualRelease}-0
     name: etcd
     volumeMounts:
     - mountPath: /var/lib/etcd
 `
 
 /** Like the Pod of kubeadm, whose build would take minutes. */
-const staticPod: FoundKind = {
+const staticPod: UnmanagedKind = {
   async build() {
-    await installRelease('node1', '3.6.18', '/var/lib/containerd/images/etcd/usr/local/bin')
+    await installRelease('node1', usualRelease, '/var/lib/containerd/images/etcd/usr/local/bin')
     await installKubelet('node1')
     await writeFiles('node1', { '/etc/kubernetes/manifests/etcd.yaml': manifest })
     await startUnit('node1', 'kubelet')
@@ -45,7 +46,7 @@ const staticPod: FoundKind = {
 }
 
 test('diagnose reads the earlier containers and compressed logs of a Pod, and tells a crash from a stop', async () => {
-  const site = await foundSite(staticPod, ['node1'])
+  const site = await unmanagedSite(staticPod, ['node1'])
   onTestFinished(() => labReset(['node1']).then(() => site.remove()))
   const { run: adopted } = await site.look()
   expect(adopted.code, adopted.stdout).toBe(0)

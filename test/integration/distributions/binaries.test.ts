@@ -2,13 +2,14 @@ import { describe, expect, test } from 'vitest'
 
 import { copyPackages } from '../../found/debian-packages.ts'
 import { hostOutput } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { expectDone } from '../support/run-events.ts'
 import { expectUnchanged, siteWith, typed } from './changed-hosts.ts'
 
 describe("the programs of Debian's package", { timeout: 400_000 }, () => {
   test("the member and its data survive the package's scripts", async () => {
     const site = await siteWith(':', {
-      version: '3.4.23',
+      version: labRelease['3.4'],
       binaries: { installed: '/usr/bin' },
       service: { name: 'etcd-prod', user: 'etcd-prod', group: 'etcd-prod' },
       paths: { data: '/var/lib/etcd-prod' },

@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { installPackages } from '../clients/programs.ts'
 import { expectHealthy } from '../support/cluster.ts'
-import { eventText, expectDone, problemText } from '../support/run-events.ts'
+import { eventText, expectDone, expectProblem, problemText } from '../support/run-events.ts'
 import { siteWith, typed } from './changed-hosts.ts'
 import { enforcingSelinux } from './selinux.ts'
 
@@ -76,7 +76,7 @@ describe('security policies of RHEL', { timeout: 400_000 }, () => {
     await site.run('up')
     const again = await site.run('up')
     expect(again.code, eventText(again)).toBe(1)
-    expect(problemText(again)).toMatch(/fapolicyd does not let etcd run[^]*Operation not permitted/)
+    expectProblem(again, { code: 'fapolicyd-denies', answered: expect.stringContaining('Operation not permitted') })
     for (const host of ['node1', 'node2'] as const) expect(await hostOutput(host, 'ls /var/lib/etcd')).toBe('')
     await hostOutput('node1', /as root on node1: (.*)/.exec(problemText(again))?.[1] ?? 'false')
     await untilDenying()

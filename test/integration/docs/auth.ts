@@ -15,6 +15,7 @@ export function auth(site: Site): Record<string, Followed> {
       steps: {
         'etcd-deploy up': { before: () => declareUsers(site) },
         'etcd-deploy auth enable': {
+          typed: (command) => `${command} --yes`,
           before: () => hostOutput('node1', 'echo by-hand | etcdctl user passwd patroni --interactive=false'),
           after: () => hostOutput('node1', 'etcdctl --user patroni user get patroni', `${password}\n`),
         },
@@ -34,18 +35,17 @@ export function auth(site: Site): Record<string, Followed> {
 async function declareUsers(site: Site): Promise<void> {
   await labReset(['node1'])
   const file = join(site.folder, 'password')
-  writeFileSync(file, `${password}\n`)
+  writeFileSync(file, `${password}\n`, { mode: 0o600 })
   site.edit({
     nodes: { node1: { address: labHost('node1').address } },
     tls: {
-      clients: { patroni: { cn: false }, 'kube-apiserver': { cn: 'apiserver' }, prometheus: { cn: 'prometheus' } },
+      clients: { patroni: { cn: false }, 'kube-apiserver': { cn: 'apiserver' } },
     },
     auth: {
-      roles: { patroni: { readWrite: ['/service/'] }, metrics: {} },
+      roles: { patroni: { readWrite: ['/service/'] } },
       users: {
         patroni: { roles: ['patroni'], password: { file } },
         apiserver: { roles: ['root'] },
-        prometheus: { roles: ['metrics'] },
       },
     },
   })

@@ -41,7 +41,7 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
           after: ({ stdout }) => expect(stdout).toMatch(/^kind: Secret$/m),
         },
         'etcd-deploy certs revoke 4B9FA98B9AAD42CBFB76B5B0CA33346B': {
-          typed: async (command) => command.replace(/\S+$/, await serialOf(reader, 'job')),
+          typed: async (command) => command.replace(/\S+$/, await readSerial(reader, 'job')),
         },
         'etcd-deploy certs import-ca --ca-cert /etc/kubernetes/pki/etcd/ca.crt --ca-key /etc/kubernetes/pki/etcd/ca.key':
           {
@@ -54,20 +54,20 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
           before: () => foreignBundle(site, another),
           typed: (command) => `cd another && ${command}`,
         },
-        'openssl pkcs8 -topk8 -v2 aes-256-cbc -v2prf hmacWithSHA256 -iter 600000 -in pki/prod/1/ca.key -out new.key && mv new.key pki/prod/1/ca.key':
-          {
-            before: async () => {
-              for (const name of ['former', 'new']) writeFileSync(join(folder, `${name}.pass`), `${name} words\n`)
-              site.edit(encryptedBy('former.pass'))
-              await reader.type('etcd-deploy certs issue encrypted')
-            },
-            typed: (command) => command.replace('-out', '-passin file:former.pass -passout file:new.pass -out'),
-            after: async () => {
-              expect(readFileSync(join(folder, 'pki/prod/1/ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED PRIVATE KEY')
-              site.edit(encryptedBy('new.pass'))
-              expect(await reader.type('etcd-deploy certs issue again')).toMatchObject({ code: 0 })
-            },
+        'etcd-deploy rotate-certs --old-passphrase prompt': {
+          before: async () => {
+            for (const name of ['former', 'new'])
+              writeFileSync(join(folder, `${name}.pass`), `${name} words\n`, { mode: 0o600 })
+            site.edit(encryptedBy('former.pass'))
+            await reader.type('etcd-deploy certs issue encrypted')
+            site.edit(encryptedBy('new.pass'))
           },
+          answers: ['former words'],
+          after: async () => {
+            expect(readFileSync(join(folder, 'pki/prod/1/ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED PRIVATE KEY')
+            expect(await reader.type('etcd-deploy certs issue again')).toMatchObject({ code: 0 })
+          },
+        },
       },
     },
     'docs/rotation.md': {
@@ -90,6 +90,7 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
           before: () => {
             const deliver = { to: ['node1', 'node2'], directory: '/etc/patroni/etcd' }
             site.edit({
+              metricsPort: 2381,
               tls: {
                 sans: ['etcd.example.com', '*.etcd.example.com'],
                 clients: { patroni: { cn: 'patroni', deliver } },
@@ -105,7 +106,7 @@ export function certificates(site: Site, reader: Reader): Record<string, Followe
   }
 }
 
-async function serialOf(reader: Reader, name: string): Promise<string> {
+async function readSerial(reader: Reader, name: string): Promise<string> {
   const { stdout } = await reader.type('etcd-deploy certs list --local --json')
   const { certificates: all } = JSON.parse(stdout) as {
     certificates: { name: string; pki: { serial: string } | null }[]

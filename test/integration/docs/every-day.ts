@@ -118,6 +118,13 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         ['/var/lib/prometheus/node-exporter', folder],
         ['/srv/etcd', folder],
       ],
+      steps: {
+        'etcd-deploy monitoring --out monitoring --dir /etc/prometheus/etcd': {
+          ...agreed,
+          // Later pages write the inventory again.
+          after: () => site.edit({ metricsPort: 2381 }),
+        },
+      },
     },
     'docs/ci.md': {
       steps: {

@@ -14,12 +14,16 @@ export interface Step {
   /** Returns the command to run instead, if the lab lacks something, or if the command asks a question. */
   typed?(command: string): string | Promise<string>
   code?: number
+  /** Runs the command on a terminal, and types these. */
+  answers?: readonly string[]
   /** Runs the command on a terminal, and compares its output with that on the page. */
   shows?: Shown
   after?(ran: Ran): unknown
 }
 
 export interface Followed {
+  /** Limits the run to the commands on these lines, if another test follows the rest of the page. */
+  takes?: (line: number) => boolean
   /** Replaces names and addresses of the page by those of the lab. */
   names?: readonly (readonly [string, string])[]
   /** The keys are the commands of the page. A list describes a command that occurs several times. */
@@ -30,10 +34,10 @@ export interface Followed {
 export async function follow(
   page: string,
   reader: Pick<Reader, 'type'>,
-  { names = [], steps = {} }: Followed,
+  { names = [], steps = {}, takes = () => true }: Followed,
 ): Promise<void> {
   const times = new Map<string, number>()
-  for (const { line, text } of commandLines(page)) {
+  for (const { line, text } of commandLines(page).filter((each) => takes(each.line))) {
     const time = times.get(text) ?? 0
     times.set(text, time + 1)
     const step = [steps[text] ?? {}].flat()[time] ?? {}
@@ -41,7 +45,7 @@ export async function follow(
     await step.before?.()
     const named = names.reduce((command, [name, here]) => command.replaceAll(name, here), text)
     const typed = (await step.typed?.(named)) ?? named
-    const ran = await reader.type(typed, step.shows && (step.shows.answers ?? []))
+    const ran = await reader.type(typed, step.answers ?? (step.shows && (step.shows.answers ?? [])))
     expect(ran.code, `${page}:${line} ${typed}\n${ran.stdout}\n${ran.stderr}`).toBe(step.code ?? 0)
     if (step.shows !== undefined) expectShown(page, step.shows, ran.stdout)
     await step.after?.(ran)

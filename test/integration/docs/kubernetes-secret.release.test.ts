@@ -16,7 +16,7 @@ import {
 } from '../support/kube-apiserver.ts'
 import { eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf, tlsOf } from '../support/store.ts'
+import { openSiteStore, loadClientTls } from '../support/store.ts'
 
 let site: Site
 let etcdctl: string
@@ -70,11 +70,11 @@ describe.runIf(canGetApiserver)('the example that keeps a Secret renewed', { tim
     const paused = await site.run(['rotate-certs', '--ca', '--no-snapshot', '--yes'], { timeoutMs: 250_000 })
     expect(eventText(paused)).toContain('exceeded its progress deadline')
     expect(notesOf(paused)).toContain('the pause is needed')
-    expect((await storeOf(site)).trusted).toEqual([1, 2])
+    expect((await openSiteStore(site)).trusted).toEqual([1, 2])
 
     await kubectl(`patch deployment apisix -p '{"spec":{"replicas":0,"progressDeadlineSeconds":600}}'`)
     await expectDone(site.run(['rotate-certs', '--ca', '--continue'], { timeoutMs: 300_000 }))
-    expect((await storeOf(site)).trusted).toEqual([2])
+    expect((await openSiteStore(site)).trusted).toEqual([2])
     await expectWorkingSecret()
   })
 })
@@ -94,7 +94,7 @@ async function startKubernetes(): Promise<void> {
 }
 
 async function expectWorkingSecret(): Promise<void> {
-  const [{ annotations, ...files }, issued] = [await readSecret(), await tlsOf(site, 'apisix')]
+  const [{ annotations, ...files }, issued] = [await readSecret(), await loadClientTls(site, 'apisix')]
   expect(new X509Certificate(files.cert).serialNumber).toBe(new X509Certificate(issued.cert).serialNumber)
   expect(files.ca).toBe(issued.ca)
   for (const [name, text] of Object.entries(files)) await hostOutput('node4', `cat >/run/pod.${name}`, text)

@@ -20,11 +20,11 @@ export interface Reader {
 
 export async function typeLine(
   line: string,
-  place: { cwd: string; env: Record<string, string | undefined> },
+  shellContext: { cwd: string; env: Record<string, string | undefined> },
   answers?: readonly string[],
 ): Promise<Ran> {
-  if (answers === undefined) return run('/bin/sh', ['-c', line], { ...place, timeoutMs: 180_000 })
-  const terminal = onTerminal(line, { ...place, answers })
+  if (answers === undefined) return run('/bin/sh', ['-c', line], { ...shellContext, timeoutMs: 180_000 })
+  const terminal = onTerminal(line, { ...shellContext, answers })
   return { code: await terminal.ended, stdout: terminal.screen(), stderr: '' }
 }
 

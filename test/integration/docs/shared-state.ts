@@ -3,6 +3,7 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
+import { read } from '../../docs/pages.ts'
 import { labHost, labReset } from '../../lab/lab.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -12,6 +13,8 @@ export function sharedState(site: Site): Record<string, Followed> {
   const withPassphrase: Step = { typed: (command) => `ETCD_STATE_PASSPHRASE=$(cat passphrase) ${command}` }
   return {
     'docs/shared-state.md': {
+      // leaver.test.ts follows that section.
+      takes: (line) => !isAboutLeaver(line),
       names: [['10.0.0.1', labHost('node1').address]],
       steps: {
         'etcd-deploy state passphrase --generate': { typed: (command) => `${command} >passphrase` },
@@ -32,6 +35,11 @@ export function sharedState(site: Site): Record<string, Followed> {
       },
     },
   }
+}
+
+export function isAboutLeaver(line: number): boolean {
+  const headings = read('docs/shared-state.md').split('\n', line)
+  return headings.findLast((text) => text.startsWith('#')) === '## When an administrator leaves'
 }
 
 /** Forms a cluster, and then adds the key to its inventory. */

@@ -4,7 +4,7 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, expectHealthy, leadership } from '../support/cluster.ts'
+import { loadClients, expectHealthy, leadership } from '../support/cluster.ts'
 import { cutSessions } from '../support/cut-sessions.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { allowReboots } from '../support/reboots.ts'
@@ -111,7 +111,7 @@ describe('reboots', { timeout }, () => {
   }
 
   test('no write fails while all hosts reboot', async () => {
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 3, rate: 0.1 })
+    const recorder = await startRecorder({ ...(await loadClients(site)), writers: 3, rate: 0.1 })
     onTestFinished(() => recorder.abandon())
     expect(await rebootedBy('--reboot', '--', 'true')).toEqual(hosts)
     expectUnharmed(await recorder.stop())

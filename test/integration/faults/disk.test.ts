@@ -2,7 +2,7 @@ import { beforeAll, expect, test } from 'vitest'
 
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, onHost } from '../../lab/lab.ts'
-import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
+import { expectRepaired, readTemporaryOn } from '../support/expect-repaired.ts'
 import { footprints } from '../support/footprint.ts'
 import { expectReported, eventsOf, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -33,7 +33,7 @@ test.each<[string, string]>([
   const run = await failed(fault)
   expect(problemsOf(run)).toMatchObject([{ host: 'node1' }])
   expect(await hostOutput('node1', 'find /opt -type f')).toBe('')
-  expect(await temporaryOn('node1')).toBe('')
+  expect(await readTemporaryOn('node1')).toBe('')
   expect((await onHost('node1', 'pidof etcd')).stdout).toBe('')
   await hostOutput('node1', 'umount /opt')
 })

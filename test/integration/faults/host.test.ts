@@ -1,14 +1,15 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
+import { worded } from '../../facts.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labReset, onHost, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { expectRepaired, temporaryOn } from '../support/expect-repaired.ts'
+import { expectRepaired, readTemporaryOn } from '../support/expect-repaired.ts'
 import { footprints } from '../support/footprint.ts'
 import { expectReported, eventsOf, problemsOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -29,10 +30,13 @@ describe('in a new cluster', () => {
     const run = await site.run('up')
     expect(run.code, run.stdout).toBe(0)
     const [warning] = eventsOf(run, 'warning')
-    expect(warning?.host).toBe('node2')
-    expect(warning?.message).toMatch(/its clock is at least 2[34] h \d+ min (behind|ahead of) that of node1, node3/)
+    expect(warning).toMatchObject({
+      code: 'clocks-differ',
+      host: 'node2',
+      ...worded(/ 2[34] h \d+ min .*node1, node3/),
+    })
     expectReported(fault, run)
-    const { certificate } = (await storeOf(site)).leaf('node1', 'peer') ?? {}
+    const { certificate } = (await openSiteStore(site)).leaf('node1', 'peer') ?? {}
     const slowest = Date.parse((await hostOutput(slow, 'date -Is')).trim())
     expect(certificate?.notBefore.getTime()).toBeLessThan(slowest)
     await hostOutput('node2', `rm ${fake}`)
@@ -51,7 +55,7 @@ describe('in a new cluster', () => {
     expect(run.code, run.stdout).toBe(1)
     expectReported('a host that loses power while it receives the binaries', run)
     await bootHost('node3')
-    expect(await temporaryOn('node3')).not.toBe('')
+    expect(await readTemporaryOn('node3')).not.toBe('')
     expect(await hostOutput('node3', `rm ${slow}; ls /opt/etcd/bin`)).toBe('')
   })
 
@@ -111,7 +115,7 @@ describe('in a running cluster', () => {
     const before = await footprints(others)
     const run = await controller.ended
     expect(run.code, run.output).toBe(1)
-    expect(problemsOf(run)).toMatchObject([{ host: frozen, message: expect.stringContaining('was lost') }])
+    expect(problemsOf(run)).toMatchObject([{ host: frozen, code: 'connection-lost' }])
     expect(await footprints(others)).toEqual(before)
     expect(await hostOutput(others[0] ?? 'node1', 'etcdctl get kept')).toBe('kept\nthrough-it-all\n')
     expectReported('a host that freezes while its member restarts', run)

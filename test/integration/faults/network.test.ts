@@ -34,7 +34,7 @@ test.concurrent(
     await cutFromController(['node5'])
     const run = await running
     expect(run.code, run.stdout).toBe(1)
-    expect(problemsOf(run)).toMatchObject([{ host: 'node5', message: expect.stringContaining('was lost') }])
+    expect(problemsOf(run)).toMatchObject([{ host: 'node5', code: 'connection-lost' }])
     expectReported('SSH is cut while the member starts', run)
     await hostOutput('node4', 'etcdctl endpoint health --cluster')
     await hostOutput('node4', 'etcdctl put kept through-it-all')
@@ -83,7 +83,7 @@ test.concurrent(
     const [after, started] = [await footprints(hosts), await startTimes(hosts)]
     const gone = await one.ended
     expect(gone.code, gone.output).toBe(1)
-    expect(problemsOf(gone)[0]?.message).toMatch(/was lost/)
+    expect(problemsOf(gone)[0]?.code).toBe('connection-lost')
     expectReported('a controller without network', gone)
     // After 70 s its script would roll the member back.
     await sleep(Math.max(0, 75_000 - (performance.now() - sinceMs)))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import { labReset } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { arm64, release, serve, sha256 } from '../../unit/binaries/fakes.ts'
 import { expectRepaired } from '../support/expect-repaired.ts'
 import { footprints } from '../support/footprint.ts'
@@ -14,7 +15,7 @@ import { newSite, type Site } from '../support/site.ts'
 /** `up` never installs an invalid release on a host, and creates no CA before it has a valid one. */
 let site: Site
 let whole: { path: string; bytes: Buffer }
-const name = 'etcd-v3.6.18-linux-amd64.tar.gz'
+const name = `etcd-v${labRelease['3.6']}-linux-amd64.tar.gz`
 
 beforeAll(async () => {
   await labReset(['node1'])
@@ -49,7 +50,7 @@ describe('a local tarball', () => {
   test.each<[string, (bytes: Buffer) => Buffer]>([
     ['a corrupt tarball', corrupt],
     ['a truncated tarball', (bytes) => bytes.subarray(0, bytes.length / 2)],
-    ['a tarball for another architecture', () => release('3.6.18', arm64)],
+    ['a tarball for another architecture', () => release(labRelease['3.6'], arm64)],
   ])('%s', async (fault, spoil) => {
     const file = join(site.folder, name)
     writeFileSync(file, spoil(whole.bytes))
@@ -65,7 +66,7 @@ describe('a tarball from a mirror', () => {
     ['no SHA256SUMS', { [name]: () => whole.bytes }],
     [
       'SHA256SUMS without the file',
-      { [name]: () => whole.bytes, SHA256SUMS: () => sums(name.replace('3.6.18', '3.6.15')) },
+      { [name]: () => whole.bytes, SHA256SUMS: () => sums(name.replace(labRelease['3.6'], '3.6.15')) },
     ],
     ['wrong SHA256SUMS', { [name]: () => whole.bytes, SHA256SUMS: () => sums(name, Buffer.from('another')) }],
     ['a proxy that answers HTML', { [name]: () => page, SHA256SUMS: () => sums(name) }],

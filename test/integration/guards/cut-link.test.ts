@@ -6,7 +6,7 @@ import type { DiagnosisJson } from '#features/diagnose/model.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsOf, leadership } from '../support/cluster.ts'
+import { loadClients, leadership } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -32,7 +32,7 @@ afterAll(async () => {
 
 test('with one cut link, no command stops the member that holds the cluster together', long, async () => {
   await findLeader()
-  const recorder = await startRecorder(await clientsOf(site))
+  const recorder = await startRecorder(await loadClients(site))
   onTestFinished(() => recorder.abandon())
   const { address } = labHost(right)
   const heal = await withRules(left, [`INPUT -s ${address} -j DROP`, `OUTPUT -d ${address} -j DROP`])

@@ -80,7 +80,7 @@ export async function freePort(): Promise<number> {
 }
 
 async function listening(port: number, hasEnded: () => boolean, log: string): Promise<void> {
-  for (let left = 100; left > 0; left--) {
+  for (let attemptsLeft = 100; attemptsLeft > 0; attemptsLeft--) {
     if (hasEnded()) throw new Error(`sshd did not start: ${readFileSync(log, 'utf8')}`)
     const socket = connect(port, '127.0.0.1')
     const isOpen = await once(socket, 'connect').then(

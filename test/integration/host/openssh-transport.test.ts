@@ -12,7 +12,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
 import { attempts } from '#host/attempts.ts'
-import type { Outcome, Turn } from '#host/auth/first-tries.ts'
+import type { PasswordOutcome, Turn } from '#host/auth/first-tries.ts'
 import type { ConnectOptions } from '#host/connect.ts'
 import { connect, connectAll } from '#host/connect.ts'
 import type { Connection, Host } from '#host/host.ts'
@@ -208,7 +208,7 @@ exec "$@"
     const attempting = { ...options(), ...attempts() }
     const master = await openSshTransport.logIn('node1', target, undefined, attempting, [])
     onTestFinished(() => master.end())
-    const outcomes: Outcome[] = []
+    const outcomes: PasswordOutcome[] = []
     const turn = async (): Promise<Turn> => ({ kind: 'try', end: (outcome) => void outcomes.push(outcome) })
     const as = (word: string): Host => {
       const password = new Secret(word)

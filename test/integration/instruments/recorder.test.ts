@@ -9,6 +9,7 @@ import { startLoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import type { LoopbackCluster } from '../../instruments/loopback-cluster.ts'
 import { reportLine, startRecorder } from '../../instruments/recorder.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
 const { ready } = await prepareReleases()
@@ -16,10 +17,10 @@ const tarballOf = (wanted: string): string => ready.find(({ version }) => versio
 /** The oldest release, the newest and one between cover each generation of etcd's server. */
 const kinds = cases(
   [
-    ['3.6.18', 'off'],
-    ['3.6.18', 'mutual with auth'],
+    [usualRelease, 'off'],
+    [usualRelease, 'mutual with auth'],
   ],
-  ['3.3.25', '3.5.30', '3.7.5'].filter(tarballOf).map((version) => [version, 'mutual']),
+  [labRelease['3.3'], '3.5.30', newestRelease].filter(tarballOf).map((version) => [version, 'mutual']),
 )
 
 let cluster: LoopbackCluster | undefined
@@ -57,7 +58,7 @@ test.each(kinds)(
 
 if (!isReleaseRun)
   test('the recorder detects the loss if two of three members start again without their data', async () => {
-    cluster = await startLoopbackCluster(tarballOf('3.6.18'))
+    cluster = await startLoopbackCluster(tarballOf(usualRelease))
     const { endpoints, kill, wipe, start } = cluster
     const recorder = await startRecorder({ endpoints })
     await sleep(500)

@@ -39,9 +39,9 @@ export async function withClient<T>(site: Site, work: (kv: KvClient) => Promise<
 }
 
 export async function inParallel<T>(items: readonly T[], work: (item: T) => Promise<unknown>): Promise<void> {
-  const left = items.values()
+  const remaining = items.values()
   const worker = async (): Promise<void> => {
-    for (const item of left) await work(item)
+    for (const item of remaining) await work(item)
   }
   await Promise.all(Array.from({ length: 200 }, worker))
 }

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput, labReset } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { auth, firstPassword, runWith } from '../login/passwords.ts'
 import { runUnit, warningsOf } from '../support/backups.ts'
 import { newSite } from '../support/site.ts'
@@ -17,7 +18,7 @@ test(
     const backup = { every: '6h', copyWith: ['cp', '{file}', '/mnt'] }
     const site = await newSite({
       nodes: ['node1'],
-      version: '3.4.23',
+      version: labRelease['3.4'],
       tls: { mode: 'server' },
       auth,
       backup: { ...backup, journal: '1m' },

@@ -26,8 +26,8 @@ import {
 } from './kubernetes.ts'
 
 describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout: 400_000 }, () => {
-  /** For some lists of objects, the UIDs that they must have at the end. */
-  const expected = new Map<string, Record<string, string>>()
+  /** All that the tests have restored. */
+  const restored: Lists = {}
   let site: Site
   let restoredMs = 0
 
@@ -63,8 +63,10 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     expect(args).toContain('--until')
     return restore(...args.split(' '))
   }
-  async function remember(...paths: string[]): Promise<void> {
-    for (const path of paths) expected.set(path, await uidsAt(path))
+  /** Expects these objects with their old UIDs. The last test looks again, as a controller may delete them later. */
+  async function expectRestored(lists: Lists): Promise<void> {
+    await expect.poll(() => readLists(...Object.keys(lists)), patiently).toEqual(lists)
+    Object.assign(restored, lists)
   }
   const newest = async (): Promise<number> => (JSON.parse((await site.run(['keys log', '/'])).stdout) as KeysLogJson).to
   async function leaveOnlyJournal(): Promise<void> {
@@ -100,8 +102,8 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await create(pathOf('back', 'secrets'), 'unrelated')
     await expect.poll(async () => Object.keys(await uidsAt('/api/v1/pods')), patiently).toHaveLength(2)
     const kinds = ['deployments', 'replicasets', 'services', 'configmaps']
-    await remember(definitions, custom('widgets'), pathOf('front', 'secrets'))
-    await remember(...kinds.flatMap((kind) => [pathOf('front', kind), pathOf('back', kind)]))
+    const inBoth = kinds.flatMap((kind) => [pathOf('front', kind), pathOf('back', kind)])
+    const before = await readLists(definitions, custom('widgets'), pathOf('front', 'secrets'), ...inBoth)
 
     await helm('node4', site.folder, 'uninstall', 'shop', '--namespace', 'front')
     await untilDefinitionsAreGone('widgets', 'gadgets')
@@ -109,7 +111,7 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
     await ask('DELETE', `${pathOf('back', 'secrets')}/unrelated`)
     expect(await undo('deleted the Helm release front/shop', '/registry/')).toContain('4 ConfigMap')
     expect(await helm('node4', site.folder, 'status', 'shop', '--namespace', 'front')).toContain('STATUS: deployed')
-    expected.set(pathOf('back', 'secrets'), {})
+    await expectRestored({ ...before, [pathOf('back', 'secrets')]: {} })
   })
 
   test('the Leases show the revision of a time', async () => {
@@ -130,24 +132,26 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
       await create('/api/v1/namespaces', namespace)
       const owner = await create(path, 'owner')
       await pLimit(4).map([...Array(400).keys()], (index) => create(path, `owned-${index}`, {}, owner))
-      await remember(path)
+      const before = await readLists(path)
       const revision = await newest()
       await useSource()
       await ask('DELETE', `${path}/owner`)
       const output = await restore('--namespace', namespace, '--revision', `${revision}`)
       expect(output).toMatch(new RegExp(`${source}:.*401 keys written`, 's'))
+      await expectRestored(before)
     })
 
     test('the deletion of a CRD is undone from its mark on', async () => {
       for (const namespace of ['front', 'back'])
         await create(custom('backups', namespace), source, customFields('Backup'))
-      await remember(custom('backups'))
+      const before = await readLists(custom('backups'))
       await sleep(10_000)
       await ask('DELETE', `${definitions}/backups.zalan.example`)
       await untilDefinitionsAreGone('backups')
       await useSource()
       const key = '/registry/apiextensions.k8s.io/customresourcedefinitions/backups.zalan.example'
       expect(await undo('deleted CustomResourceDefinition', key, '--exact')).toContain(`${source}:`)
+      await expectRestored(before)
     })
 
     test('a deletion that hangs is cancelled', async () => {
@@ -160,13 +164,19 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
       }
       const accounts = pathOf(namespace, 'serviceaccounts')
       await expect.poll(() => ask('GET', `${accounts}/default`), patiently).toMatchObject({ status: 200 })
-      await remember('/api/v1/namespaces', accounts, custom('applications'), pathOf(namespace, 'deployments'))
+      const before = await readLists(
+        '/api/v1/namespaces',
+        accounts,
+        custom('applications'),
+        pathOf(namespace, 'deployments'),
+      )
       await ask('DELETE', `/api/v1/namespaces/${namespace}`)
       await expect.poll(() => uidsAt(pathOf(namespace, 'deployments')), patiently).toEqual({})
       await useSource()
       expect(await restore('--namespace', namespace)).toMatch(
         new RegExp(`${source}:.*cancel the deletion of 4 keys`, 's'),
       )
+      await expectRestored(before)
     })
   })
 
@@ -177,24 +187,26 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
       spec: { selector, template: { ...template, spec: { ...template.spec, nodeName: 'worker' } } },
     })
     await expect.poll(async () => Object.keys(await uidsAt(pathOf('default', 'pods'))), patiently).toHaveLength(1)
-    await remember(path, pathOf('default', 'replicasets'))
+    const before = await readLists(path, pathOf('default', 'replicasets'))
     await ask('DELETE', `${path}/slow?propagationPolicy=Foreground`)
     await expect.poll(async () => Object.values(await uidsAt(pathOf('default', 'pods'))), patiently).toEqual(['marked'])
     expect(await undo('deleted Deployment default/slow')).toContain('cancel the deletion of 2 keys')
+    await expectRestored(before)
   })
 
   test('a Node comes back, although it is stored under another name', async () => {
-    await remember('/api/v1/nodes')
+    const before = await readLists('/api/v1/nodes')
     await ask('DELETE', '/api/v1/nodes/worker')
     expect(await typed('keys log', '/registry/nodes/')).toContain('did you mean /registry/minions/?')
     await undo('deleted Node worker', '/registry/minions/')
+    await expectRestored(before)
   })
 
   test('a reset of an owner that was created again names the Pod that loses it', async () => {
     const [path, pods] = [pathOf('back', 'statefulsets'), `${pathOf('back', 'pods')}?labelSelector=app%3Dpg`]
     const countPods = async (): Promise<number> => Object.keys(await uidsAt(pods)).length
     await create(path, 'pg', { spec: workload('pg') })
-    await remember(path)
+    const before = await readLists(path)
     const revision = await newest()
     await ask('DELETE', `${path}/pg`)
     await expect.poll(countPods, patiently).toBe(0)
@@ -210,11 +222,12 @@ describe.runIf(canGetApiserver)('one mistake in Kubernetes is undone', { timeout
       '--yes',
     )
     expect(output).toMatch(/created again since then.*StatefulSet.*kubectl delete -n back .*pods\/pg-0/s)
+    await expectRestored(before)
   })
 
-  test('two minutes later each object has its old UID and no mark', async () => {
+  test('two minutes later each object still has its old UID and no mark', async () => {
     await sleep(Math.max(0, restoredMs + 120_000 - Date.now()))
-    for (const [path, uids] of expected) expect(await uidsAt(path), path).toEqual(uids)
+    expect(await readLists(...Object.keys(restored))).toEqual(restored)
   })
 })
 
@@ -235,6 +248,15 @@ async function untilDefinitionsAreGone(...plurals: string[]): Promise<void> {
     }
     await expect.poll(statusNow, { ...patiently, interval: 3000 }).toBe(404)
   }
+}
+
+/** For the path of each list, the UIDs of its objects. */
+type Lists = Record<string, Record<string, string>>
+
+async function readLists(...paths: string[]): Promise<Lists> {
+  const lists: Lists = {}
+  for (const path of paths) lists[path] = await uidsAt(path)
+  return lists
 }
 
 /** Has `marked` in the place of the UID of an object that is marked for deletion. */

@@ -6,12 +6,12 @@ import { prefixRange, type Write } from '#etcd/kv/model.ts'
 import type { KeysRestoredJson } from '#features/keys/restore/apply.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { labHost } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { loadClients } from '../support/cluster.ts'
 import type { Site } from '../support/site.ts'
 
 /** Connects to node1 like an application, without SSH. */
 export async function directClient(site: Site): Promise<KvClient> {
-  const { tls } = await clientsOf(site)
+  const { tls } = await loadClients(site)
   const socket = connect({ host: labHost('node1').address, port: 2379, ALPNProtocols: ['h2'], ...tls })
   return new KvClient(new Grpc('node1', socket, new AbortController().signal))
 }
@@ -34,7 +34,7 @@ export async function deleteKeys(kv: KvClient, prefix: string): Promise<number> 
 }
 
 /** All keys and values, in Latin-1. */
-export async function contentsOf(kv: KvClient, prefix: string): Promise<Record<string, string>> {
+export async function readContents(kv: KvClient, prefix: string): Promise<Record<string, string>> {
   const contents: Record<string, string> = {}
   for await (const page of kv.pages(prefixRange(Buffer.from(prefix))))
     for (const { key, value } of page) contents[key.toString('latin1')] = value.toString('latin1')

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import type { KeysLogJson } from '#features/keys/log/text.ts'
 import { labHost, labReset } from '../../lab/lab.ts'
-import { members, settingsFor } from '../clients/programs.ts'
+import { members, readSettingsFor } from '../clients/programs.ts'
 import { canGetApiserver, startApiserver } from '../support/kube-apiserver.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf } from '../support/run-events.ts'
@@ -21,7 +21,7 @@ test.runIf(canGetApiserver)(
     const deliver = { to: [labHost('node4').address], directory: '/etc/kubernetes/pki/etcd' }
     const site = await newCluster(members, { tls: { clients: { apiserver: { cn: 'apiserver', deliver } } } })
     onTestFinished(() => site.remove())
-    await startApiserver('node4', await settingsFor(site, 'kube-apiserver'))
+    await startApiserver('node4', await readSettingsFor(site, 'kube-apiserver'))
     await expect.poll(async () => (await ask('GET', '/readyz')).status, { timeout: 180_000, interval: 1000 }).toBe(200)
     expect(await ask('POST', '/api/v1/namespaces', { metadata: { name: 'shop' } })).toMatchObject({ status: 201 })
     const create = (index: number) => ask('POST', shop, { metadata: { name: `map-${index}` }, data: { n: `${index}` } })

@@ -42,7 +42,7 @@ export async function list(namespace: string, resource: string): Promise<ApiObje
 }
 
 /** All that a user has put into a namespace, without the fields that each write or the controllers change. */
-export async function objectsIn(namespace: string): Promise<Record<string, unknown>> {
+export async function readObjects(namespace: string): Promise<Record<string, unknown>> {
   const objects: Record<string, unknown> = {}
   for (const resource of Object.values(groups).flat())
     for (const { metadata, status, ...rest } of await list(namespace, resource))
@@ -58,7 +58,8 @@ export async function objectsIn(namespace: string): Promise<Record<string, unkno
 /** The fields of the CRD of a kind in the group `zalan.example`. */
 export function definitionOf(kind: string) {
   const schema = { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } }
-  const [versions, plural] = [[{ name: 'v1', served: true, storage: true, schema }], `${kind.toLowerCase()}s`]
+  const versions = [{ name: 'v1', served: true, storage: true, schema }]
+  const plural = `${kind.toLowerCase()}s`
   return {
     apiVersion: 'apiextensions.k8s.io/v1',
     kind: 'CustomResourceDefinition',
@@ -110,7 +111,8 @@ export async function fillNamespace(namespace: string): Promise<void> {
     await add('deployments', app, { spec: workload(app) })
     await add('services', app, { spec: { type: 'NodePort', selector: { app }, ports: [{ port: 80 }] } })
   }
-  const [volume, size] = [{ accessModes: ['ReadWriteOnce'], storageClassName: namespace }, { storage: '1Gi' }]
+  const volume = { accessModes: ['ReadWriteOnce'], storageClassName: namespace }
+  const size = { storage: '1Gi' }
   await create('/api/v1/persistentvolumes', namespace, {
     spec: { ...volume, capacity: size, hostPath: { path: '/srv' } },
   })
@@ -119,7 +121,7 @@ export async function fillNamespace(namespace: string): Promise<void> {
   await expect.poll(() => list(namespace, 'pods'), patiently).toHaveLength(3)
   const revised = { metadata: { annotations: { 'deployment.kubernetes.io/revision': '1' } } }
   await expect
-    .poll(() => objectsIn(namespace), patiently)
+    .poll(() => readObjects(namespace), patiently)
     .toMatchObject({
       'persistentvolumeclaims/data-db-0': { phase: 'Bound' },
       'secrets/token': { data: { token: expect.any(String) } },

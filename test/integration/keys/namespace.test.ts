@@ -20,7 +20,7 @@ import {
   deleteNamespace,
   fillNamespace,
   list,
-  objectsIn,
+  readObjects,
   pathOf,
   patiently,
   startWriter,
@@ -81,7 +81,7 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
     await Promise.all(
       ['shop', 'depot', 'store'].map(async (namespace) => {
         await fillNamespace(namespace)
-        before.set(namespace, await objectsIn(namespace))
+        before.set(namespace, await readObjects(namespace))
       }),
     )
     writer = startWriter(250)
@@ -142,7 +142,7 @@ describe.runIf(canGetApiserver)('with the controllers of Kubernetes', { timeout:
     await sleep(Math.max(0, restoredMs + 120_000 - Date.now()))
     for (const [namespace, objects] of before) {
       // The controller of the volumes may need another round.
-      await expect.poll(() => objectsIn(namespace), { timeout: 40_000, interval: 5000 }).toEqual(objects)
+      await expect.poll(() => readObjects(namespace), { timeout: 40_000, interval: 5000 }).toEqual(objects)
       expect(await list(namespace, 'pods')).toHaveLength(3)
     }
     expect(new Set(await writer?.stop())).toEqual(new Set([201]))

@@ -15,7 +15,7 @@ import { holdLock } from '../support/hold-lock.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, expectDone, problemsOf, summaryOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { contentsOf, deleteKeys, directClient, fillKeys, restoredBy } from './client.ts'
+import { readContents, deleteKeys, directClient, fillKeys, restoredBy } from './client.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
@@ -62,7 +62,7 @@ async function answerOf<T>(command: string[], code = 0): Promise<T> {
 test('the log shows a deletion, and a killed restore resumes after a compaction, without overwriting a new write', async () => {
   await fillKeys(kv, '/app/', 6000)
   const revision = await put('/app/config', 'a secret')
-  const before = await contentsOf(kv, '/app/')
+  const before = await readContents(kv, '/app/')
   await deleteKeys(kv, '/app/')
   const { changes } = await answerOf<KeysLogJson>(['keys log', '/app/'])
   expect(changes.at(-1)).toMatchObject({ change: 'deleted', count: 6001, revisionBefore: revision })
@@ -80,19 +80,19 @@ test('the log shows a deletion, and a killed restore resumes after a compaction,
 
   const killed = await site.run([...restore, '--yes'], { killAfter: '"type":"progress".*of 6,001 keys' })
   expect(killed.signal, killed.stdout).toBe('SIGKILL')
-  expect(Object.keys(await contentsOf(kv, '/app/')).length).toBeLessThan(6001)
+  expect(Object.keys(await readContents(kv, '/app/')).length).toBeLessThan(6001)
   await put('/app/config', 'newer')
   await compact()
   const resumed = await site.run([...restore, '--yes'])
   const { undoFile, ...result } = restoredBy(resumed)
   expect([resumed.code, result]).toMatchObject([4, { written: 6000, conflicts: ['/app/config'] }])
-  expect(await contentsOf(kv, '/app/')).toEqual({ ...before, '/app/config': 'newer' })
+  expect(await readContents(kv, '/app/')).toEqual({ ...before, '/app/config': 'newer' })
   expect(statSync(undoFile ?? '').mode & 0o777).toBe(0o600)
 
   await put('/app/000007', 'mine')
   const undone = await site.run(['keys restore', '--undo', undoFile ?? '', '--yes'])
   expect(restoredBy(undone)).toMatchObject({ written: 5999, leftOut: { rewritten: 1 } })
-  expect(await contentsOf(kv, '/app/')).toEqual({ '/app/000007': 'mine', '/app/config': 'newer' })
+  expect(await readContents(kv, '/app/')).toEqual({ '/app/000007': 'mine', '/app/config': 'newer' })
 })
 
 test('a restore that must wait for another run keeps the old values, although that run compacts', async () => {
@@ -107,7 +107,7 @@ test('a restore that must wait for another run keeps the old values, although th
   await compact()
   release?.()
   expect(restoredBy(await site.run(restore))).toMatchObject({ written: 1 })
-  expect(await contentsOf(kv, '/wait/')).toEqual({ '/wait/a': 'old' })
+  expect(await readContents(kv, '/wait/')).toEqual({ '/wait/a': 'old' })
 })
 
 test('after Ctrl-C, --abort gives the restore up, and its file undoes what was written', async () => {
@@ -119,11 +119,11 @@ test('after Ctrl-C, --abort gives the restore up, and its file undoes what was w
   })
   expect(stopped.code, stopped.stdout + stopped.stderr).toBe(130)
   expect(summaryOf(stopped)).toMatchObject({ stateChanged: true })
-  expect(await contentsOf(kv, '/stop/')).not.toEqual({})
+  expect(await readContents(kv, '/stop/')).not.toEqual({})
   const [, file = ''] = /is given up.*--undo ([^" ]+)/.exec((await site.run(['keys restore', '--abort'])).stdout) ?? []
   const undone = await site.run(['keys restore', '--undo', file, '--yes'])
   expect(undone.code, undone.stdout).toBe(0)
-  expect(await contentsOf(kv, '/stop/')).toEqual({})
+  expect(await readContents(kv, '/stop/')).toEqual({})
 })
 
 test('a time that is earlier than all marks names keys log', async () => {
@@ -162,7 +162,7 @@ test('after a compaction, the keys come from a backup and the journal', async ()
   expect((await diff('--at', at.toISOString())).source).toMatchObject({ kind: 'journal', revision })
   const run = await site.run(['keys restore', '/site/', '--at', at.toISOString(), '--overwrite', '--prune', '--yes'])
   expect(restoredBy(run)).toMatchObject({ written: 4 })
-  expect(await contentsOf(kv, '/site/')).toEqual({ '/site/a': 'saved', '/site/b': 'journaled', '/site/c': 'too' })
+  expect(await readContents(kv, '/site/')).toEqual({ '/site/a': 'saved', '/site/b': 'journaled', '/site/c': 'too' })
   expect(problemsOf(await site.run(['keys diff', '--revision', '2']))).toMatchObject([
     { code: 'moment-not-restorable' },
   ])
@@ -220,7 +220,7 @@ test(
     expect(log.missing.filter(({ to }) => to > order)).toEqual([])
     const run = await site.run(['keys restore', '/orders/', '--at', earlier, '--yes'])
     expect([run.code, warningCodes(run)]).toEqual([0, expect.arrayContaining(['moment-of-other-cluster'])])
-    expect(await contentsOf(kv, '/orders/')).toEqual({ '/orders/x': 'paid' })
+    expect(await readContents(kv, '/orders/')).toEqual({ '/orders/x': 'paid' })
   },
 )
 

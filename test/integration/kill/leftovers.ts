@@ -27,7 +27,7 @@ export function difference(before: string | undefined, after: string): string[] 
 }
 
 /** Returns temporary files and operation records in the directory of the controller. */
-export function temporaryIn(folder: string): string[] {
+export function listTemporaryFiles(folder: string): string[] {
   return readdirSync(folder, { recursive: true })
     .map(String)
     .filter((path) => /(^|\/)\.new-|\.tmp$|operation\.json$/.test(path))

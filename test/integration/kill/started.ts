@@ -47,10 +47,10 @@ export function startEtcdDeploy(args: string[], env: Record<string, string>): St
     printed: (text) =>
       new Promise((resolve, reject) => {
         const look = (): void => {
-          const found = text.exec(output)
-          if (found === null) return
+          const match = text.exec(output)
+          if (match === null) return
           listeners.delete(look)
-          resolve(found)
+          resolve(match)
         }
         listeners.add(look)
         look()

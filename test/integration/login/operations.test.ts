@@ -2,9 +2,10 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { hideHosts } from '../support/lost-hosts.ts'
 import { eventsOf } from '../support/run-events.ts'
-import { newSite, tarballOf, type Site } from '../support/site.ts'
+import { newSite, fetchTarball, type Site } from '../support/site.ts'
 import { isReleaseRun } from '../support/tier.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 import { auth, expectNoLoans, firstPassword, runWith } from './passwords.ts'
@@ -35,8 +36,8 @@ describe('a cluster whose hosts alone know the password of root', { timeout: 600
 
   if (isReleaseRun)
     test('gets another release and another address', async () => {
-      site.edit({ binaries: { file: await tarballOf('3.7.5') } })
-      await run('upgrade', '3.7.5', '--yes')
+      site.edit({ binaries: { file: await fetchTarball(labRelease['3.7']) } })
+      await run('upgrade', labRelease['3.7'], '--yes')
       await setAddresses('node2', [labHost('node2').address, otherAddress('node2')])
       await run('change-ip', 'node2', otherAddress('node2'), ...yes)
     })

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { TlsOptions } from '#inventory/define.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { runUnit, postponeTimer } from '../support/backups.ts'
 import { problemsOf, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -13,11 +14,11 @@ import { auth, expectNoLoans, firstPassword, runWith } from './passwords.ts'
 const secondPassword = 'second-password-of-root'
 
 const setups = cases<[string, TlsOptions]>(
-  [['3.6.18', { mode: 'server' }]],
+  [[usualRelease, { mode: 'server' }]],
   [
-    ['3.4.23', { mode: 'off' }],
-    ['3.5.37', { mode: 'mutual', clientCertAuth: false }],
-    ['3.7.5', { mode: 'off' }],
+    [labRelease['3.4'], { mode: 'off' }],
+    [labRelease['3.5'], { mode: 'mutual', clientCertAuth: false }],
+    [newestRelease, { mode: 'off' }],
   ],
 )
 
@@ -66,7 +67,7 @@ describe.each(setups)('etcd %s with tls %j', { timeout: 400_000 }, (version, tls
   })
 
   test('up changes the password, and the test of a backup with the previous one still passes', async () => {
-    await runWith(site, secondPassword, ['up'])
+    await runWith(site, secondPassword, ['up', '--yes'])
     expect(await hostOutput('node1', 'head -n 1 /etc/etcd-login/password')).toBe(`${secondPassword}\n`)
     const { result, journal } = await runUnit('node1', 'etcd-backup-test')
     expect(result, journal).toBe('success')

@@ -1,9 +1,9 @@
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 /** Replaces every certificate in `pki/` with one that has 100 of its 365 days left. */
 export async function ageCertificates(site: Site): Promise<void> {
-  const store = await storeOf(site)
+  const store = await openSiteStore(site)
   const newest = store.issued.filter(({ name, kind, serial }) => store.leaf(name, kind)?.serial === serial)
   const notBefore = new Date(Date.now() - 265 * 86_400_000)
   await store.issue(

@@ -6,8 +6,8 @@ import { root } from '../../docs/pages.ts'
 import { hostOutput, labHost, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
-import { architecture } from '../../lab/releases/versions.ts'
-import { tarballOf } from '../support/site.ts'
+import { architecture, usualRelease } from '../../lab/releases/versions.ts'
+import { fetchTarball } from '../support/site.ts'
 
 /** A space and a percent sign, which units and crontabs must quote. */
 export const siteFolder = '/srv/my 100% site'
@@ -18,7 +18,7 @@ export async function makeController(
   scratch: string,
   keys: Pick<Inventory, 'nodes' | 'tls' | 'settings'>,
 ): Promise<void> {
-  const version = '3.6.18'
+  const version = usualRelease
   const inventory: Inventory = {
     ...keys,
     cluster: 'test',
@@ -34,7 +34,7 @@ export async function makeController(
     [process.execPath, '/usr/local/bin/node'],
     [join(openssl.folder, 'usr/bin/openssl'), '/usr/bin/openssl'],
     ...['bin', 'package.json', 'dist/bundle'].map((path) => [join(root, path), `/opt/program/${path}`]),
-    [await tarballOf(version), `${siteFolder}/etcd.tar.gz`],
+    [await fetchTarball(version), `${siteFolder}/etcd.tar.gz`],
     [stateFiles.key, `${siteFolder}/key`],
     [stateFiles.knownHosts, `${siteFolder}/known_hosts`],
     [join(scratch, 'inventory.json'), `${siteFolder}/inventory.json`],

@@ -4,13 +4,14 @@ import type { MaintainJson } from '#features/maintain/command.ts'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { exportClient } from '../support/export-client.ts'
 import { footprints } from '../support/footprint.ts'
 import { holdLock } from '../support/hold-lock.ts'
 import { eventText, notesOf, problemsOf, stoppedMembers } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { clientLeaf, storeOf } from '../support/store.ts'
+import { clientLeaf, openSiteStore } from '../support/store.ts'
 import { ageCertificates } from './age-certificates.ts'
 import { databaseSizes, fragment, smallQuota, untilFree } from './fragment.ts'
 
@@ -51,7 +52,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
   const { node3: _, ...nodes } = applied.nodes
   const moved = { ...app, deliver: { to: ['node1'], directory: '/etc/app/tls' } }
   site.edit({
-    version: '3.7.5',
+    version: labRelease['3.7'],
     nodes,
     tls: { sans: ['new.example'], clients: { app: moved, other: { cn: 'other' } } },
   })
@@ -66,7 +67,7 @@ test('it renews, delivers and defragments, but applies nothing of an edited inve
     'inventory-not-applied',
   ])
   expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
-  const store = await storeOf(site)
+  const store = await openSiteStore(site)
   expect(store.leaf('node1', 'server')?.certificate.dnsNames).not.toContain('new.example')
   expect(store.leaf('other', 'client')).toBeUndefined()
   expect(await hostOutput('node2', 'cat /etc/app/tls/app.crt')).toContain(

@@ -1,3 +1,4 @@
+import { labRelease } from '../../lab/releases/versions.ts'
 /** The surroundings of a cluster. Each command must work with every pair of these values. */
 export const factors = {
   members: ['1', '3', '5', '7'],
@@ -67,9 +68,8 @@ export function nameOf(cell: Cell): string {
 
 /** The release of a cell, and the one to which `upgrade` leads: the next series, or from the newest the previous one. */
 export function releasesOf({ etcd }: Cell): { first: string; next: string } {
-  const releases = { '3.3': '3.3.25', '3.4': '3.4.23', '3.5': '3.5.37', '3.6': '3.6.18', '3.7': '3.7.5' }
   const next = { '3.3': '3.4', '3.4': '3.5', '3.5': '3.6', '3.6': '3.7', '3.7': '3.6' } as const
-  return { first: releases[etcd], next: releases[next[etcd]] }
+  return { first: labRelease[etcd], next: labRelease[next[etcd]] }
 }
 
 function cellsOf(table: string): Cell[] {

@@ -1,6 +1,6 @@
 import { expect } from 'vitest'
 
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { quote } from '#base/quote.ts'
 import type { Inventory } from '#inventory/define.ts'
 import { hostOutput } from '../../lab/lab.ts'
@@ -15,7 +15,7 @@ export const keptKey = '/app/kept'
 export function urlsOf({ cell, inventory }: Controller, use: 'client' | 'peer'): string[] {
   const scheme = inventory.tls?.mode === 'off' ? 'http' : 'https'
   return Object.values(inventory.nodes).map(
-    ({ address = '' }) => `${scheme}://${placeText({ address, port: portsOf(cell)[use] })}`,
+    ({ address = '' }) => `${scheme}://${socketAddressText({ address, port: portsOf(cell)[use] })}`,
   )
 }
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 
 import { program } from '#cli/program.ts'
-import { callable } from '#cli/unknown-command.ts'
-import { wholeName } from '#session/command-options.ts'
+import { leafCommands } from '#cli/unknown-command.ts'
+import { fullCommandName } from '#session/command-options.ts'
 import { lifeCells, nameOf } from './cells.ts'
 import { Controller } from './controller.ts'
 import { expectServing } from './expect-serving.ts'
@@ -77,7 +77,9 @@ export async function describeLife(number: number, { brief = false } = {}): Prom
     part('the state is fetched and given a new passphrase, and its copy restores the cluster', takeOver.restoreState)
 
     test('no command was left out', () => {
-      const commands = callable(program('0.0.0', () => {})).map((each) => wholeName(each).replace('etcd-deploy ', ''))
+      const commands = leafCommands(program('0.0.0', () => {})).map((each) =>
+        fullCommandName(each).replace('etcd-deploy ', ''),
+      )
       expect(commands.filter((command) => !controller.used.has(command))).toEqual([])
     })
   })

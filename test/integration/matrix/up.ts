@@ -13,7 +13,8 @@ export async function formCluster(controller: Controller): Promise<void> {
   await controller.run('plan', ['--detailed-exitcode'], { codes: [4] })
   const fresh = await controller.call('up', ['--json'])
   const list = await controller.etcdctl('member list')
-  const [peers, clients] = [urlsOf(controller, 'peer'), urlsOf(controller, 'client')]
+  const peers = urlsOf(controller, 'peer')
+  const clients = urlsOf(controller, 'client')
   for (const [index, host] of members.entries())
     expect(list).toContain(`started, ${host}, ${peers[index]}, ${clients[index]}`)
   const { bin, data, user, unit } = pathsOf(cell)

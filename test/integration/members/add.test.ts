@@ -8,7 +8,7 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { otherAddress } from '../../lab/addresses.ts'
 import { cutPort, healPorts, hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { clientsAt } from '../support/cluster.ts'
+import { loadClientsAt } from '../support/cluster.ts'
 import { eventsOf, eventText, expectDone, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy } from '../support/until-healthy.ts'
@@ -53,7 +53,7 @@ test('one member becomes three under load; before that up names the commands and
   expect(problemText(up)).toMatch(/^etcd-deploy member add node2 -i \S+$/m)
   expect(problemText(up)).toMatch(/^etcd-deploy member add node3 -i \S+$/m)
   expect(summaryOf(up).changed).toEqual([])
-  const recorder = await startRecorder(await clientsAt(site, { node2: undefined, node3: undefined }))
+  const recorder = await startRecorder(await loadClientsAt(site, { node2: undefined, node3: undefined }))
   const run = await site.run(['member add', 'node2', 'node3'])
   const report = await recorder.stop()
   expect(run.code, eventText(run)).toBe(0)
@@ -110,7 +110,7 @@ test(
 /** Expects the command to succeed despite the fault, or the same command to finish, without lost data. */
 async function addWith(name: NodeName, members: NodeName[], fault: () => Promise<void>): Promise<void> {
   site.edit({ nodes: nodesOf(...members) })
-  const recorder = await startRecorder(await clientsAt(site, { [name]: undefined }))
+  const recorder = await startRecorder(await loadClientsAt(site, { [name]: undefined }))
   onTestFinished(() => recorder.abandon())
   const add = (): Promise<Run> => site.run(['member add', name, '--yes'])
   const [broken] = await Promise.all([add(), fault()])

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { hostOutput, killHost, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { startOn } from '../clients/programs.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -84,7 +85,7 @@ test('a member with a read-only disk is removed, and its host is cleaned up late
   const remove = ['member remove', 'node3', '--yes', '--no-snapshot']
   await expectEnd(site.run(remove), 0, /the data cannot be renamed/)
   expect(await listedMembers('node1')).toHaveLength(2)
-  await expectStatus(/still needs a cleanup/)
+  await expectStatus(/"code":"host-not-cleaned"/)
   await hostOutput('node4', `umount ${data}`)
   await expectEnd(site.run(remove), 0, /its data was renamed/)
 })
@@ -98,7 +99,7 @@ test('a new member with damaged data is removed and added again', long, async ()
     'node3',
     `systemctl stop etcd; cd ${data}; mkdir -p member/snap; head -c 65536 /dev/urandom >member/snap/db; chown -R etcd: member`,
   )
-  const failed = await expectEnd(site.run(add), 1, /data is damaged[^]*check the disk/)
+  const failed = await expectEnd(site.run(add), 1, coded('data-damaged', 'damaged'), /check the disk/)
   expect(eventText(failed)).not.toMatch(/no quorum|etcd-deploy recover/)
   await expectDone(site.run([...advised(failed, /^member remove/), '--yes', '--no-snapshot']))
   site.edit({ nodes })

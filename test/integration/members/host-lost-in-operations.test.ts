@@ -2,7 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { startRecorder } from '../../instruments/recorder.ts'
 import { labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsAt } from '../support/cluster.ts'
+import { loadClientsAt } from '../support/cluster.ts'
 import { followClients } from '../support/follow-clients.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
@@ -21,7 +21,7 @@ afterAll(() => site.remove())
 
 const long = { timeout: 600_000 }
 const run = (args: string[]) => site.run(args, { timeoutMs: 400_000 })
-const clients = () => clientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
+const clients = () => loadClientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
 
 async function killed(args: string[], killAfter: string) {
   const ended = await site.run(args, { killAfter, timeoutMs: 400_000 })

@@ -4,16 +4,17 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { startRecorder } from '../../instruments/recorder.ts'
 import { labReset, type NodeName } from '../../lab/lab.ts'
-import { clientsAt } from '../support/cluster.ts'
-import { versionOn } from '../support/releases.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import { loadClientsAt } from '../support/cluster.ts'
+import { readVersionOn } from '../support/releases.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
-import { newSite, tarballOf, type Site } from '../support/site.ts'
+import { newSite, fetchTarball, type Site } from '../support/site.ts'
 import { expectRepaired, Hosts } from './host-lost.ts'
 
 const nodes: NodeName[] = ['node1', 'node2', 'node3']
 const hosts = new Hosts(nodes, 'node4')
 let site: Site
-let present = '3.7.5'
+let present: string = labRelease['3.7']
 
 beforeAll(async () => {
   await labReset([...nodes, 'node4'])
@@ -23,12 +24,12 @@ beforeAll(async () => {
 afterAll(() => site.remove())
 
 const run = (args: string[]) => site.run(args, { timeoutMs: 400_000 })
-const clients = () => clientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
+const clients = () => loadClientsAt(site, Object.fromEntries(nodes.map((node) => [node, hosts.address(node)])))
 
 // simulation/replay.test.ts has the way up.
 test.each([
-  { release: '3.6.18', restarts: 1, joinsWith: '3.7.5' },
-  { release: '3.5.37', restarts: 2, joinsWith: '3.5.37' },
+  { release: labRelease['3.6'], restarts: 1, joinsWith: labRelease['3.7'] },
+  { release: labRelease['3.5'], restarts: 2, joinsWith: labRelease['3.5'] },
 ])(
   'a host dies after $restarts restarts with etcd $release, and its replacement joins with $joinsWith',
   { timeout: 600_000 },
@@ -36,7 +37,7 @@ test.each([
     // The inventory's source has only the new release from now on.
     writeFileSync(
       site.file,
-      readFileSync(site.file, 'utf8').replace(await tarballOf(present), await tarballOf(release)),
+      readFileSync(site.file, 'utf8').replace(await fetchTarball(present), await fetchTarball(release)),
     )
     present = release
     const recorder = await startRecorder(await clients())
@@ -48,9 +49,9 @@ test.each([
     const node = hosts.untouched('restart the member with', ...killed)
     await hosts.loseAndReplace(node, run)
     recorder.use(await clients())
-    expect(await versionOn(hosts.of(node))).toBe(joinsWith)
+    expect(await readVersionOn(hosts.of(node))).toBe(joinsWith)
     await expectDone(run(['upgrade']))
-    for (const each of nodes) expect(await versionOn(hosts.of(each))).toBe(release)
+    for (const each of nodes) expect(await readVersionOn(hosts.of(each))).toBe(release)
     await expectRepaired(run, recorder)
   },
 )

@@ -38,7 +38,8 @@ export class Hosts {
 
   /** Lets the host of this node die, and replaces its member as `status` advises. */
   async loseAndReplace(node: string, run: Command): Promise<void> {
-    const [dead, next] = [this.of(node), this.#spare]
+    const dead = this.of(node)
+    const next = this.#spare
     await hostOutput(dead, "systemctl kill -s KILL 'etcd*.service'; systemctl stop 'etcd*.service'")
     await hideHosts([dead])
     const advised = `member replace ${node} --with ADDRESS`

@@ -1,14 +1,16 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { coded, type Facts } from '../../facts.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { expectDone, eventText, problemText } from '../support/run-events.ts'
+import { eventText, expectDone, expectProblem, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
 
-const otherVersions = ['3.3.25', '3.5.16', '3.7.5']
+const otherVersions = [labRelease['3.3'], '3.5.16', newestRelease]
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 let site: Site
 
@@ -27,8 +29,15 @@ function expectRefused(run: Run, ...words: string[]): void {
   for (const word of words) expect(problemText(run)).toContain(word)
 }
 
+function expectRefusedWith(run: Run, facts: Facts): void {
+  expectRefused(run)
+  expectProblem(run, facts)
+}
+
 if (!isReleaseRun)
   describe('the inventory gives node1 the address of node3', () => {
+    const onHostOfNode3 = coded('host-of-another', 'node3', 'node1')
+
     beforeAll(async () => {
       await labReset([...hosts, 'node4'])
       site = await newSite({ nodes: hosts })
@@ -47,7 +56,7 @@ if (!isReleaseRun)
       expectRefused(removal, first, third)
       expect(problemText(removal)).toMatch(/inventory\.ts:\d+: correct the address of node1/)
       expectRefused(await site.run(['member replace', 'node1', '--yes']))
-      expectRefused(await site.run(['down', '--yes']), 'has the member node3')
+      expectRefusedWith(await site.run(['down', '--yes']), onHostOfNode3)
       await hostOutput('node1', 'systemctl stop etcd')
       expectRefused(await site.run(['stop', '--on', 'node2', '--yes']), first, third)
       expect(await members('node2')).toEqual(before)
@@ -59,11 +68,7 @@ if (!isReleaseRun)
       const [wrong, right] = [site.inventory.nodes, labHost('node1').address]
       site.edit({ nodes: addresses({ node1: 'node4', node2: 'node2', node3: 'node3' }) })
       for (const command of ['down', 'stop'])
-        expectRefused(
-          await site.run([command, '--yes']),
-          'no data of node1',
-          `etcd has this member at https://${right}`,
-        )
+        expectRefusedWith(await site.run([command, '--yes']), coded('host-without-data', 'node1', `https://${right}`))
       site.edit({ nodes: wrong })
       await expectHealthy('node2')
     })
@@ -73,12 +78,12 @@ if (!isReleaseRun)
       await hostOutput('node2', 'systemctl stop etcd')
       const certificates = 'sha256sum /etc/etcd/tls/*'
       const before = await hostOutput('node3', certificates)
-      expectRefused(await site.run(['up', '--yes']), 'has the member node3')
+      expectRefusedWith(await site.run(['up', '--yes']), onHostOfNode3)
       expect(await hostOutput('node3', certificates)).toBe(before)
     })
   })
 
-describe.each(cases(['3.6.18'], otherVersions).map((version) => ({ version })))(
+describe.each(cases([usualRelease], otherVersions).map((version) => ({ version })))(
   'etcd $version lists a dead member beside its replacement of the same name',
   ({ version }) => {
     const four: NodeName[] = [...hosts, 'node4']

@@ -7,7 +7,8 @@ import type { ClusterStatus } from '#features/status/model.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
-import { clientsOf, leadership } from '../support/cluster.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { loadClients, leadership } from '../support/cluster.ts'
 import { damage, expectRepaired, rightValue, untilCorrupt, writeRightValue } from '../support/damage.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
@@ -37,7 +38,7 @@ async function compactAll(): Promise<void> {
   await hostOutput('node1', `etcdctl compact --physical ${revision}`)
 }
 
-for (const version of cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))
+for (const version of cases([usualRelease], [labRelease['3.4'], '3.5.30', newestRelease]))
   test(`${version}: a damaged member is named and replaced, and the alarm ends`, long, async () => {
     // The periodic check misses the damage after a compaction of all revisions, which the other check needs.
     const compacts = atLeast(version, '3.6')
@@ -93,7 +94,7 @@ if (!isReleaseRun)
 if (!isReleaseRun)
   test('by default, a damaged member does not start', long, async () => {
     site = await newCluster(hosts)
-    const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await clientsOf(site)) })
+    const recorder = await startRecorder({ writers: 2, rate: 0.1, ...(await loadClients(site)) })
     const whileWriting = await deepStatus()
     await recorder.stop()
     expect(whileWriting.integrity).toMatchObject({ verdict: 'equal' })

@@ -4,15 +4,24 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
+import { naming } from '../../facts.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { countEvents } from '../../instruments/kill-events.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, onHost, spareAddress, startHost, type NodeName } from '../../lab/lab.ts'
-import { clientsAt, leadership } from '../support/cluster.ts'
+import { loadClientsAt, leadership } from '../support/cluster.ts'
 import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { eventsOf, expectDone, notesOf, summaryOf, eventText, problemText } from '../support/run-events.ts'
+import {
+  eventText,
+  eventsOf,
+  expectDone,
+  expectProblem,
+  notesOf,
+  problemText,
+  summaryOf,
+} from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
 import { expectIntact, listedMembers, untilBooted } from './members.ts'
@@ -41,9 +50,9 @@ test(
     const rest = hosts.filter((host) => host !== name)
     const asked = await site.run(['member remove', name])
     expect(asked.code, asked.stdout).toBe(3)
-    expect(problemText(asked)).toMatch(/--yes answers it/)
+    expectProblem(asked, { code: 'input-needed', next: expect.arrayContaining([naming('--yes')]) })
     expect(existsSync(recordOf(site))).toBe(false)
-    const recorder = await startRecorder(await clientsAt(site, { [name]: undefined }))
+    const recorder = await startRecorder(await loadClientsAt(site, { [name]: undefined }))
     const run = await site.run(['member remove', name, '--yes'])
     const report = await recorder.stop()
     expect(run.code, eventText(run)).toBe(0)
@@ -84,7 +93,8 @@ test(
     expect(run.code, eventText(run)).toBe(0)
     takeOut('node3')
     const [warning] = eventsOf(run, 'warning').filter(({ message }) => message.includes('it has left the cluster'))
-    expect(warning?.next?.join('\n')).toMatch(/systemctl disable --now etcd [^]*certs revoke node3/)
+    expect(warning?.next?.join('\n')).toMatch(/systemctl disable --now etcd [^]*etcd-backup\.timer/)
+    expect(notesOf(run)).toContain('the keys of node3 are revoked')
     const up = await site.run('up')
     expect(up.code, eventText(up)).toBe(0)
     expect(summaryOf(up)).toMatchObject({ changed: [], restarted: [] })
@@ -151,15 +161,18 @@ test(
     expect(problemText(edited)).toContain('etcd-deploy member remove node3')
     const run = await site.run(['member remove', 'node3', '--yes'])
     expect(run.code, eventText(run)).toBe(0)
-    expect(eventsOf(run, 'warning').map(({ message }) => message)).toContainEqual(
-      expect.stringContaining('the inventory does not have its host'),
-    )
+    await expectCleanedUp('node3')
     await expectMembers(['node1', 'node2'])
   },
 )
 
 test('a removed member whose host was not cleaned up can join again', async () => {
   await bringBack('node3')
+  const revive = await loseHost('node3')
+  await expectDone(site.run(['member remove', 'node3', '--yes', '--no-snapshot']))
+  await revive()
+  await bringBack('node3')
+  expect(await leftInStatus()).toEqual([])
   await expectMembers(hosts)
 })
 
@@ -210,8 +223,8 @@ async function expectUpNames(line: string): Promise<void> {
 
 async function leftInStatus(): Promise<(string | null)[]> {
   const status = await site.run('status')
-  const { warnings } = JSON.parse(status.stdout) as { warnings: { host: string | null; message: string }[] }
-  return warnings.filter(({ message }) => message.includes('still needs a cleanup')).map(({ host }) => host)
+  const { warnings } = JSON.parse(status.stdout) as { warnings: { host: string | null; code?: string }[] }
+  return warnings.filter(({ code }) => code === 'host-not-cleaned').map(({ host }) => host)
 }
 
 /** Also expects that the files on each host name no other member. */

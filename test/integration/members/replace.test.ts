@@ -3,8 +3,9 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { bootHost } from '../support/boot-host.ts'
-import { clientsAt } from '../support/cluster.ts'
+import { loadClientsAt } from '../support/cluster.ts'
 import { expectReported, eventsOf, eventText, expectDone, notesOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
@@ -68,15 +69,17 @@ test('member replace --with moves a member from a dead host to another one, and 
   await replaceUnderLoad('node3', '--with', address, '--yes')
   expect(await hostOutput('node1', 'etcdctl member list')).toContain(`https://${address}:2380`)
   await expectIntact(site, hosts, ['node1', 'node2', 'node4'])
-  await expectDone(site.run('status'))
 })
 
 test('status reminds of the old host, and member remove cleans it up by its address', async () => {
   const { address } = labHost('node3')
-  expect((await site.run('status')).stdout).toContain(`etcd-deploy member remove ${address}`)
+  expect(await site.run('status')).toMatchObject({
+    code: 4,
+    stdout: expect.stringContaining(`etcd-deploy member remove ${address}`),
+  })
   await bootHost('node3')
   // The host may have died during an operation that has ended since.
-  const record = JSON.stringify({ name: 'upgrade', args: { from: '3.6.11', to: '3.6.18' } })
+  const record = JSON.stringify({ name: 'upgrade', args: { from: '3.6.11', to: labRelease['3.6'] } })
   await hostOutput('node3', 'cat >/var/lib/etcd-deploy/etcd/operation.json', record)
   await expectDone(site.run(['member remove', address]))
   const left = await onHost(
@@ -84,7 +87,7 @@ test('status reminds of the old host, and member remove cleans it up by its addr
     'ls -d /etc/systemd/system/etcd.service /etc/etcd* /var/lib/etcd/member*; pidof etcd',
   )
   expect(left.stdout).toMatch(/^\/var\/lib\/etcd\/member\.\S+\n(\/var\/lib\/etcd\/member\.\S+\n)*$/)
-  expect((await site.run('status')).stdout).not.toContain(address)
+  expect(await site.run('status')).toMatchObject({ code: 0, stdout: expect.not.stringContaining(address) })
   await expectIntact(site, hosts, ['node1', 'node2', 'node4'])
 })
 
@@ -105,7 +108,7 @@ test('if two of three hosts lost their data, no command forms a second cluster, 
 })
 
 async function replaceUnderLoad(name: NodeName, ...options: string[]): Promise<string> {
-  const recorder = await startRecorder(await clientsAt(site, { [name]: undefined }))
+  const recorder = await startRecorder(await loadClientsAt(site, { [name]: undefined }))
   const run = await site.run(['member replace', name, ...options])
   const report = await recorder.stop()
   expect(run.code, eventText(run)).toBe(0)

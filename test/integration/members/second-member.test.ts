@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { hostOutput, killHost, labReset } from '../../lab/lab.ts'
+import { labRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { isReleaseRun } from '../support/tier.ts'
@@ -10,7 +11,7 @@ import { nodesOf } from './members.ts'
 const timeout = 240_000
 const add = ['member add', 'node2', '--yes']
 // Before 3.5, etcd lists its members without a quorum, too.
-const version = isReleaseRun ? '3.4.23' : '3.6.18'
+const version = isReleaseRun ? labRelease['3.4'] : usualRelease
 let site: Site
 
 beforeEach(async () => {

@@ -4,13 +4,14 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, killHost, labHost, labReset, nodes, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsAt, expectHealthy } from '../support/cluster.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import { loadClientsAt, expectHealthy } from '../support/cluster.ts'
 import { expectDone, summaryOf, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilHealthy } from '../support/until-healthy.ts'
 
 /** The matrix and the fault trials change the members of the newest release. */
-const versions = ['3.3.25', '3.4.23', '3.5.16']
+const versions = [labRelease['3.3'], labRelease['3.4'], '3.5.16']
 const megabytes = 200
 const hosts = nodes.slice(0, 5)
 
@@ -25,7 +26,7 @@ describe.each(versions.map((version) => ({ version })))(
       site = await newSite({ nodes: ['node1'], version })
       await expectDone(site.run('up'))
       await fill('node1')
-      recorder = await startRecorder(await clientsAt(site, {}))
+      recorder = await startRecorder(await loadClientsAt(site, {}))
     }, 300_000)
 
     afterAll(async () => {
@@ -84,13 +85,13 @@ describe.each(versions.map((version) => ({ version })))(
 
     /** Runs a command while clients do not use this member. Afterwards they use it again, at the new address if there is one. */
     async function withoutClientsAt(name: NodeName, run: () => Promise<Run>, address?: string): Promise<void> {
-      recorder.use(await clientsAt(site, { [name]: undefined }))
+      recorder.use(await loadClientsAt(site, { [name]: undefined }))
       await expectDone(run())
-      recorder.use(await clientsAt(site, address === undefined ? {} : { [name]: address }))
+      recorder.use(await loadClientsAt(site, address === undefined ? {} : { [name]: address }))
     }
 
     async function followMembers(): Promise<void> {
-      recorder.use(await clientsAt(site, {}))
+      recorder.use(await loadClientsAt(site, {}))
     }
   },
 )

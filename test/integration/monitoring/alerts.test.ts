@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { hostOutput } from '../../lab/lab.ts'
 import { postponeTimer } from '../support/backups.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { openGateway } from '../support/gateway.ts'
 import { expectDone } from '../support/run-events.ts'
 import { patiently } from './prometheus.ts'
 import { hosts, watchedCluster } from './watched-cluster.ts'
@@ -14,6 +14,7 @@ test(
   async ({ skip }) => {
     const backup = { every: '6h', test: '7d', copyWith: ['true', '{file}'], keep: { last: 1, daily: 0, weekly: 0 } }
     const { site, cron, publish, query, rules, panels, alerts, expectOnly, expectAlerts } = await watchedCluster(skip, {
+      metricsPort: 2381,
       backup,
       settings: { 'quota-backend-bytes': '128MiB' },
     })
@@ -67,7 +68,7 @@ test(
     await publish('etcd', '')
     await expectOfCron('etcdStatusMetricsMissing')
 
-    const post = await gatewayOf(site)
+    const post = await openGateway(site)
     const value = Buffer.alloc(2 ** 20).toString('base64')
     await expect.poll(() => post('kv/put', { key: 'a2V5', value }), { ...patiently, interval: 1 }).toBe(429)
     await cron()

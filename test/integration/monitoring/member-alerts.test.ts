@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { cutPort, healPorts, hostOutput, labHost } from '../../lab/lab.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { openGateway } from '../support/gateway.ts'
 import { patiently } from './prometheus.ts'
 import { hosts, watchedCluster } from './watched-cluster.ts'
 
@@ -12,11 +12,14 @@ test(
   'the alerts of elections, a failed link, a slow peer, a stopped member and quorum loss',
   { timeout: 480_000 },
   async ({ skip }) => {
-    // Prometheus reaches each member in another way.
+    // Prometheus reaches each member at another port.
     const nodes = {
-      node1: { address: labHost('node1').address, settings: { 'listen-metrics-urls': 'https://0.0.0.0:2381' } },
+      node1: {
+        address: labHost('node1').address,
+        settings: { 'listen-metrics-urls': `http://${labHost('node1').address}:2382` },
+      },
       node2: { address: labHost('node2').address, settings: { 'listen-metrics-urls': 'http://0.0.0.0:2381' } },
-      node3: { address: labHost('node3').address },
+      node3: { address: labHost('node3').address, settings: { 'listen-metrics-urls': 'http://0.0.0.0:2383' } },
     }
     const { site, rules, query, alerts, expectOnly, expectAlerts } = await watchedCluster(skip, { nodes })
     await expectOnly()
@@ -59,7 +62,7 @@ test(
     await expect.poll(ofQuorum, patiently).toEqual(['etcdMembersDown'])
     await hostOutput('node2', 'systemctl stop etcd')
     await expectAlerts(['etcdInsufficientMembers', 'etcdNoLeader node1'])
-    const post = await gatewayOf(site)
+    const post = await openGateway(site)
     await Promise.allSettled(Array.from({ length: 300 }, () => post('kv/put', { key: 'a2V5' })))
     await expectAlerts(['etcdHighNumberOfFailedProposals node1'], '[30s]')
   },

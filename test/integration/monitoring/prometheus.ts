@@ -66,12 +66,12 @@ export async function watch(site: Site) {
   }
   /** The alerts whose expressions are true, such as `etcdNoLeader node1`. `window` replaces their ranges of several minutes. */
   async function alerts(window = '$&'): Promise<string[]> {
-    const found = rules.map(async ({ alert, expr }) =>
+    const firing = rules.map(async ({ alert, expr }) =>
       (await query(expr.replaceAll(/\[\d+m]/g, window))).map(({ member, peer }) =>
         [alert, member, peer].join(' ').trim(),
       ),
     )
-    return [...new Set((await Promise.all(found)).flat())].toSorted()
+    return [...new Set((await Promise.all(firing)).flat())].toSorted()
   }
   async function publish(name: string, text: string): Promise<void> {
     await promtool(['check', 'metrics'], text)

@@ -13,7 +13,8 @@ import { docker } from '../../lab/docker.ts'
 import { hostOutput, labHost, labReset, onHost, stateFiles } from '../../lab/lab.ts'
 import { mustRun, run } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
-import { newSite, tarballOf } from '../support/site.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
+import { newSite, fetchTarball } from '../support/site.ts'
 
 /** The controller is a host without Node.js, on which the user may not write to the installation. */
 const controller = 'node2'
@@ -21,7 +22,7 @@ const member = labHost('node1')
 const repository = join(import.meta.dirname, '../../..')
 const architecture = process.arch as Architecture
 const folder = mkdtempSync(join(tmpdir(), 'etcd-deploy-installed-'))
-const version = '3.6.18'
+const version = usualRelease
 
 const inventory = `import { readFileSync } from 'node:fs'
 import { defineInventory, type Inventory } from 'etcd-deploy'
@@ -38,7 +39,7 @@ export default defineInventory({
 
 beforeAll(async () => {
   await labReset([controller])
-  await copyTo(await tarballOf(version), '/srv/etcd.tar.gz')
+  await copyTo(await fetchTarball(version), '/srv/etcd.tar.gz')
   await hostOutput(controller, 'cat >/srv/known_hosts', readFileSync(stateFiles.knownHosts, 'utf8'))
   await hostOutput(controller, 'cat >/srv/key && chmod 600 /srv/key', readFileSync(stateFiles.key, 'utf8'))
   await hostOutput(controller, 'cat >/srv/address', member.address)

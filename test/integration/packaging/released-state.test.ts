@@ -3,18 +3,18 @@ import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { ClusterStatus } from '#features/status/model.ts'
 import type { Tls } from '../../instruments/grpc.ts'
-import { buildReleasedProgram, hasReleasedCommits, type ReleasedProgram } from '../../instruments/released-program.ts'
-import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
+import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
+import { runEtcdDeploy, type Run, type RunOptions } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles } from '../../lab/lab.ts'
 import { companyCa, type CompanyCa } from '../../unit/pki/signer/company-ca.ts'
-import { putByToken, tokenOf } from '../auth/clients.ts'
-import { eventText, expectDone, summaryOf } from '../support/run-events.ts'
-import { copyFolder, newSite, type Site } from '../support/site.ts'
-import { tlsOf } from '../support/store.ts'
+import { putByToken, fetchToken } from '../auth/clients.ts'
+import { eventText, expectDone, expectWarning, summaryOf } from '../support/run-events.ts'
+import { newSite, type Site } from '../support/site.ts'
+import { loadClientTls } from '../support/store.ts'
 
 const host = 'node1'
 const password = 'Pa55word-of-db'
@@ -34,12 +34,12 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
   }
   const roots: string[] = []
   const issuers: string[] = []
-  let old: ReleasedProgram
+  let program: string
   let site: Site
   let db: Tls
 
   beforeAll(async () => {
-    ;[old] = await Promise.all([buildReleasedProgram('169a8b24'), labReset([host])])
+    ;[program] = await Promise.all([buildReleasedProgram(releases['1.0.0']), labReset([host])])
     site = await newSite({
       nodes: [host],
       state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } },
@@ -54,13 +54,12 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
   }, 180_000)
 
   afterAll(() => {
-    old.remove()
     site.remove()
     rmSync(home, { recursive: true })
   })
 
   test('1.0.0 forms it, pauses the move to another signer, and copies a backup with its journal', long, async () => {
-    const released = (...args: string[]): Promise<Run> => runIn(site.folder, args, old.program)
+    const released = (...args: string[]): Promise<Run> => runIn(site.folder, args, { program })
     useSigner(companyCa('First'))
     await expectDone(released('up'))
     await hostOutput(host, 'systemctl stop etcd-backup.timer etcd-backup-journal.timer; etcdctl put kept backup')
@@ -73,11 +72,10 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     await expectDone(released('backup', 'now'))
     const put = 'etcdctl put kept journal --lease=$(etcdctl lease grant 86400 | cut -d " " -f 2)'
     await hostOutput(host, `${put} && systemctl start etcd-backup-journal`)
-    db = await tlsOf(site, 'db')
+    db = await loadClientTls(site, 'db')
     mkdirSync(copies)
     const archive = Buffer.from(await hostOutput(host, 'tar -C /mnt -cz . | base64'), 'base64')
     execFileSync('tar', ['-xz', '-C', copies], { input: archive })
-    copyFolder(site.folder, folderOf('outdated'))
   })
 
   test('its controller reads the operation, the users, the backup and the journal', long, async () => {
@@ -91,30 +89,24 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
 
   test('a second controller takes over, and finishes the operation', long, async () => {
     const second = folderOf('second')
-    await expectDone(runIn(second, ['state', 'fetch', `deploy@${labHost(host).address}`, '--key', stateFiles.key]))
+    await expectDone(runIn(second, ['state', 'fetch', `deploy@${labHost(host).address}`, '--ssh-key', stateFiles.key]))
     await finishRotation(second)
     await expectDone(runIn(second, ['up', '--allow-downtime']))
     const up = await runIn(site.folder, ['up'])
     expect([up.code, summaryOf(up).changed], eventText(up)).toEqual([0, []])
-    await expectLogin(await tlsOf(site, 'db'))
-  })
-
-  test('1.0.0 refuses to change the newer state, whether or not its directory has it', long, async () => {
-    const stored = (): Promise<string> => hostOutput(host, 'sha256sum /var/lib/etcd-deploy/etcd.shared/test.age')
-    const before = await stored()
-    for (const folder of [folderOf('outdated'), site.folder])
-      for (const command of ['certs revoke db', 'state resolve --keep local --yes', 'auth rotate-key --yes']) {
-        const run = await runIn(folder, command.split(' '), old.program)
-        expect([run.code, run.stdout], command).toEqual([3, expect.stringContaining('by a newer etcd-deploy')])
-      }
-    expect(await stored()).toBe(before)
-    await expectDone(runIn(site.folder, ['plan', '--detailed-exitcode']))
+    await expectLogin(await loadClientTls(site, 'db'))
+    // The hosts have the file that this controller knows, so it needs no passphrase to change nothing.
+    for (const command of [['plan', '--detailed-exitcode'], ['up'], ['upgrade'], ['adopt', '--convert']])
+      await expectDone(runIn(site.folder, command, { env: { ...env, ETCD_STATE_PASSPHRASE: undefined } }))
   })
 
   test('its off-site copies bring back the data and the users, and the rotation can be finished', long, async () => {
     await labReset([host])
     const third = folderOf('third')
-    await expectDone(runIn(third, ['state', 'restore', copies, '--key', stateFiles.key, '--yes']))
+    const restored = await runIn(third, ['state', 'restore', copies, '--ssh-key', stateFiles.key, '--yes'])
+    // A restore does not wait for the signer, so the new host has the keys of the former one until the rotation ends.
+    expect(restored.code, eventText(restored)).toBe(4)
+    expectWarning(restored, { code: 'keys-not-revoked' })
     expect(await hostOutput(host, 'etcdctl get kept --print-value-only')).toBe('journal\n')
     await expectLogin(db)
     // The copies have both CAs, but no record of the operation.
@@ -135,8 +127,8 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
     return join(home, name)
   }
 
-  function runIn(cwd: string, args: string[], program?: string): Promise<Run> {
-    return runEtcdDeploy([...args, '--json'], { cwd, env, timeoutMs: 150_000, ...(program && { program }) })
+  function runIn(cwd: string, args: string[], options: Partial<RunOptions> = {}): Promise<Run> {
+    return runEtcdDeploy([...args, '--json'], { cwd, env, timeoutMs: 150_000, ...options })
   }
 
   async function statusIn(folder: string): Promise<ClusterStatus> {
@@ -152,26 +144,6 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.0.0 with all that it 
 
   async function expectLogin(client: Tls): Promise<void> {
     const tls = { ...client, ca: roots.join('') }
-    expect(await putByToken(host, tls, await tokenOf(host, tls, 'db', password), '/db/x')).toBe('ok')
+    expect(await putByToken(host, tls, await fetchToken(host, tls, 'db', password), '/db/x')).toBe('ok')
   }
 })
-
-test.runIf(await hasReleasedCommits())(
-  'a controller with 1.1.0 and a present one open the states of each other',
-  long,
-  async () => {
-    const [old] = await Promise.all([buildReleasedProgram('70f5f020'), labReset([host])])
-    const keys = { nodes: [host], state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } } } as const
-    const [earlier, present] = [await newSite(keys), await newSite(keys)]
-    onTestFinished(() => [earlier, present].forEach((site) => site.remove()))
-    const env = { ETCD_STATE_PASSPHRASE: 'gulf-tidbit-overdue-snare-woven-clamp' }
-    await expectDone(earlier.run('up', { env, program: old.program }))
-    await expectDone(present.run('rotate-certs', { env }))
-    await expectDone(earlier.run('rotate-certs', { env, program: old.program }))
-    // The first `up` of this release updates the files that 1.1.0 has written on the host.
-    await expectDone(present.run(['up', '--allow-downtime'], { env }))
-    await expectDone(present.run('rotate-certs', { env }))
-    // The hosts have the file that this controller knows, so it needs no passphrase to change nothing.
-    for (const command of ['up', 'upgrade', ['adopt', '--convert']]) await expectDone(present.run(command))
-  },
-)

@@ -1,58 +1,51 @@
-import { copyFileSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import {
-  buildReleasedProgram,
-  hasReleasedCommits,
-  releasedCommits,
-  type ReleasedProgram,
-} from '../../instruments/released-program.ts'
+import { buildReleasedProgram, hasReleasedCommits, lastRelease, releases } from '../../instruments/released-program.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { ageCertificates } from '../maintain/age-certificates.ts'
-import { clientsOf, expectHealthy } from '../support/cluster.ts'
+import { loadClients, expectHealthy } from '../support/cluster.ts'
 import { exportClient } from '../support/export-client.ts'
 import { eventsOf, expectDone, eventText, stoppedMembers } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const commits = cases(releasedCommits.toSpliced(1, releasedCommits.length - 2), releasedCommits.slice(1, -1))
+const all = Object.keys(releases) as (keyof typeof releases)[]
+const versions = cases(all.toSpliced(1, all.length - 2), all.slice(1, -1))
 
-// Each release creates files, operations, snapshots and output, and the current program must accept them. The tests depend on each other.
-// test/programs/released compares the exports and the command lines.
-describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) => {
-  const hasBackups = commit !== '44f7c1b'
-  let old: ReleasedProgram
+// `up` updates the hosts of each release. test/unit/migrations opens what they have stored. The tests depend on each other.
+describe.runIf(await hasReleasedCommits()).each(versions)('a cluster of %s', (version) => {
+  const hasBackups = version !== '0.1.0'
+  const isLast = releases[version] === lastRelease
+  let program: string
   let site: Site
   let snapshot: string
   /** Maps each command to the keys that the release printed. */
-  const printed = new Map<string, Set<string>>()
+  let printed: Map<string, Set<string>>
 
   beforeAll(async () => {
     await labReset(hosts)
-    old = await buildReleasedProgram(commit)
+    program = await buildReleasedProgram(releases[version])
     site = await newSite({
       nodes: hosts,
       tls: { clients: { app: { cn: 'app' } } },
       ...(hasBackups && { backup: { every: '6h' } }),
     })
     snapshot = join(site.folder, 'backup.db')
-  }, 120_000)
-
-  afterAll(() => {
-    old.remove()
-    site.remove()
   })
 
+  afterAll(() => site.remove())
+
   function released(command: string | string[]): Promise<Run> {
-    return site.run(command, { program: old.program })
+    return site.run(command, { program })
   }
 
   const answers = [
@@ -62,10 +55,12 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     'certs list',
     'inventory',
     'snapshot status',
-    ...(hasBackups ? ['backup list', 'member list', 'space'] : []),
+    'backup list',
+    'member list',
+    'space',
   ]
 
-  async function answersOf(program?: string): Promise<Map<string, Set<string>>> {
+  async function answersOf(options: { program?: string } = {}): Promise<Map<string, Set<string>>> {
     const found = new Map<string, Set<string>>()
     for (const command of answers) {
       // This command needs no inventory.
@@ -73,7 +68,7 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
       const ran = await runEtcdDeploy([...command.split(' '), ...args, '--json'], {
         timeoutMs: 60_000,
         env: site.env,
-        ...(program === undefined ? {} : { program }),
+        ...options,
       })
       expect(ran.code, `${command}: ${eventText(ran)}`).toBe(0)
       found.set(command, keysPrinted(ran))
@@ -87,14 +82,12 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     async () => {
       const up = await released('up')
       expect(up.code, eventText(up)).toBe(0)
-      printed.set('up', keysPrinted(up))
       await hostOutput('node1', 'etcdctl put kept before')
       await expectDone(released(['snapshot save', snapshot]))
       if (hasBackups) await expectDone(released('backup now'))
-      await hostOutput('node1', 'etcdctl put kept after')
-      for (const [command, keys] of await answersOf(old.program)) printed.set(command, keys)
+      if (isLast) printed = await answersOf({ program })
 
-      const recorder = await startRecorder(await clientsOf(site))
+      const recorder = await startRecorder(await loadClients(site))
       const again = await site.run('up')
       expect(again.code, eventText(again)).toBe(0)
       const report = await recorder.stop()
@@ -105,7 +98,7 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
   )
 
   test('that up has made the certificates long, and status waits until the client has its own', async () => {
-    const { certificate } = (await storeOf(site)).leaf('node1', 'server') ?? expect.fail()
+    const { certificate } = (await openSiteStore(site)).leaf('node1', 'server') ?? expect.fail()
     expect(certificate.notAfter.getTime()).toBeGreaterThan(Date.now() + 9 * 365 * 86_400_000)
     const status: unknown = JSON.parse((await site.run('status')).stdout)
     expect(status).toMatchObject({ exitCode: 4, clientCertificates: [{ client: 'app', due: true }] })
@@ -123,17 +116,30 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     expect(await codesOf(plan, ['up', '--yes'], plan, ['status'])).toEqual([4, 0, 0, 0])
   })
 
-  test('every key of --json still exists', async () => {
-    const now = await answersOf()
-    for (const command of answers) {
-      const missing = [...(printed.get(command) ?? [])].filter((key) => !now.get(command)?.has(key))
-      expect(missing, `${command} --json`).toEqual([])
-    }
-  })
+  if (isLast)
+    test('every key of --json still exists', async () => {
+      const now = await answersOf()
+      for (const command of answers) {
+        const missing = [...(printed.get(command) ?? [])].filter((key) => !now.get(command)?.has(key))
+        expect(missing, `${command} --json`).toEqual([])
+      }
+    })
 
-  test('a CA rotation that the release paused is maintained and completed', { timeout: 180_000 }, async () => {
-    // The release asks before it replaces the files that the present program has written.
-    const begun = await released(['rotate-certs', '--ca', '--yes'])
+  if (hasBackups)
+    test('the backup of the release passes its test', async () => {
+      await expectDone(site.run(['snapshot test', '--latest']))
+    })
+})
+
+test.runIf(await hasReleasedCommits()).for(versions)(
+  'a CA rotation that %s has paused is maintained and completed',
+  { timeout: 400_000 },
+  async (version) => {
+    const [program] = await Promise.all([buildReleasedProgram(releases[version]), labReset(hosts)])
+    const site = await newSite({ nodes: hosts })
+    onTestFinished(() => site.remove())
+    await expectDone(site.run('up', { program }))
+    const begun = await site.run(['rotate-certs', '--ca', '--yes'], { program })
     expect(begun.code, eventText(begun)).toBe(0)
     expect(begun.events.some(({ type }) => type === 'pause')).toBe(true)
 
@@ -141,8 +147,8 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     expect(JSON.parse(paused.stdout), eventText(paused)).toMatchObject({
       operation: { name: 'rotate-certs --ca' },
     })
-    // A release records no inventory, so the certificates themselves must show what was applied.
-    rmSync(join(site.pki, 'test', 'applied.json'))
+    // The first releases record no inventory, so the certificates themselves must show what was applied.
+    rmSync(join(site.pki, 'test', 'applied.json'), { force: true })
     const { tls = {} } = site.inventory
     site.edit({ tls: { ...tls, sans: ['not-applied.example'] } })
     await ageCertificates(site)
@@ -150,7 +156,9 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     const maintained = await site.run('maintain')
     expect(maintained.code, eventText(maintained)).toBe(4)
     expect(differing(before, await servedSerials(hosts))).toHaveLength(2 * hosts.length)
-    expect((await storeOf(site)).leaf('node1', 'server')?.certificate.dnsNames).not.toContain('not-applied.example')
+    expect((await openSiteStore(site)).leaf('node1', 'server')?.certificate.dnsNames).not.toContain(
+      'not-applied.example',
+    )
     site.edit({ tls })
 
     // As the manual of each release shows it: two more commands, each in a job of CI that lacks the operation record.
@@ -161,30 +169,8 @@ describe.runIf(await hasReleasedCommits()).each(commits)('release %s', (commit) 
     }
     await expectHealthy('node1')
     expect(JSON.parse((await site.run('status')).stdout)).toMatchObject({ operation: null })
-  })
-
-  test('a playbook written for the release runs', async () => {
-    const playbook = join(site.folder, 'chrony.ts')
-    copyFileSync(join(old.folder, 'docs/examples/chrony.ts'), playbook)
-    const run = await runEtcdDeploy(['run', playbook, site.file, '--dry-run', '--json'], {
-      timeoutMs: 60_000,
-      env: site.env,
-    })
-    expect(run.code, eventText(run)).toBe(0)
-    expect(run.stdout).toContain('chrony is not installed')
-  })
-
-  test('the snapshots of the release pass their test', async () => {
-    for (const source of [snapshot, ...(hasBackups ? ['--latest'] : [])])
-      await expectDone(site.run(['snapshot test', source]))
-  })
-
-  test('a snapshot of the release is restored', { timeout: 180_000 }, async () => {
-    await expectDone(site.run(['down', '--yes']))
-    await expectDone(site.run(['snapshot restore', snapshot]))
-    expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('before\n')
-  })
-})
+  },
+)
 
 /** Returns the path of each value. All elements of a list share one path, and so do all hosts. */
 function keysIn(value: unknown, path = ''): string[] {

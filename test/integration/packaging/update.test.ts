@@ -8,11 +8,12 @@ import type { PlanJson } from '#features/cluster/plan-text.ts'
 import { canBuildGoClient, startGoClient, type GoClient } from '../../go-client/client.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
-import { buildReleasedProgram, hasReleasedCommits, type ReleasedProgram } from '../../instruments/released-program.ts'
+import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
-import { members, settingsFor } from '../clients/programs.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { members, readSettingsFor } from '../clients/programs.ts'
+import { loadClients } from '../support/cluster.ts'
+import { copyKeys, membersAdmitting } from '../support/copied-keys.ts'
 import { damage, writeRightValue } from '../support/damage.ts'
 import { expectStillLeads } from '../support/patroni.ts'
 import { expectNoLoss, installPair, instances, pairDelivery, pairHosts, startPair } from '../support/postgres-pair.ts'
@@ -21,19 +22,16 @@ import { eventText, expectDone, notesOf, problemsOf, stoppedMembers, summaryOf }
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 
 describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_000 }, () => {
-  let old: ReleasedProgram
+  let released: string
 
-  beforeAll(async () => void (old = await buildReleasedProgram('a003220e')))
-  afterAll(async () => {
-    old.remove()
-    await labReset(pairHosts)
-  })
+  beforeAll(async () => void (released = await buildReleasedProgram(releases['1.4.0'])))
+  afterAll(async () => void (await labReset(pairHosts)))
 
   async function oldCluster(options: SiteOptions): Promise<Site> {
     await labReset([...options.nodes])
     const site = await newSite(options)
     onTestFinished(() => site.remove())
-    await expectDone(site.run('up', { program: old.program }))
+    await expectDone(site.run('up', { program: released }))
     return site
   }
 
@@ -43,7 +41,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_
       await installPair()
       const tls = { clients: { patroni: { cn: 'patroni', deliver: pairDelivery } } }
       const site = await oldCluster({ nodes: members, tls })
-      await startPair(await settingsFor(site, 'patroni'))
+      await startPair(await readSettingsFor(site, 'patroni'))
       const goClient = await startGo(site)
       expect((await site.run('status')).code).toBe(4)
       const plan = JSON.parse(
@@ -56,7 +54,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_
           .toSorted(),
       ).toEqual(members)
 
-      const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 2, rate: 0.1 })
+      const recorder = await startRecorder({ ...(await loadClients(site)), writers: 2, rate: 0.1 })
       onTestFinished(() => recorder.abandon())
       const up = await site.run('up', { timeoutMs: 400_000 })
       expect(up.code, eventText(up)).toBe(0)
@@ -96,9 +94,14 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_
   test('with two members, only the restart waits for --allow-downtime', async () => {
     const two: NodeName[] = ['node1', 'node2']
     const site = await oldCluster({ nodes: two })
+    const { admin } = await copyKeys('node1')
+    expect(await membersAdmitting(two, 2379, admin)).toEqual(two)
     const waiting = await site.run(['up', '--yes'])
     expect([waiting.code, stoppedMembers(waiting)], eventText(waiting)).toEqual([4, []])
     expect(problemsOf(waiting)).toMatchObject([{ code: 'protections-pending' }])
+    // Each host has got an admin key of its own, without a restart.
+    expect(await membersAdmitting(two, 2379, admin)).toEqual([])
+    expect((await copyKeys('node1')).admin.key).not.toBe((await copyKeys('node2')).admin.key)
     expect(await hostOutput('node2', 'systemctl is-enabled etcd-backup.timer')).toBe('enabled\n')
     await expectDone(site.run(['up', '--allow-downtime']))
     for (const host of two) expect(await runningProtections(host), host).toEqual(allProtections)
@@ -108,7 +111,7 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_
 
 /** Starts a client with leases, locks and watches, and waits until its requests are answered. */
 async function startGo(site: Site): Promise<GoClient> {
-  const { endpoints, tls } = await clientsOf(site)
+  const { endpoints, tls } = await loadClients(site)
   const files = Object.entries(tls ?? {}).map(([name, pem]): [string, string] => {
     const path = join(site.folder, `go-${name}.pem`)
     writeFileSync(path, String(pem), { mode: 0o600 })

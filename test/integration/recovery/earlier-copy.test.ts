@@ -4,10 +4,10 @@ import { hostOutput } from '../../lab/lab.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { advised, expectEnd } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
-import { clusterOn, database, keysOn, long, loseHosts, lost, put, recover, three } from './lost-quorum.ts'
+import { deployClusterOn, database, readKeysOn, long, loseHosts, lost, put, recover, three } from './lost-quorum.ts'
 
 test('a survivor that is damaged before the resumed run does not replace its good copy', long, async () => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await put('node1', 'kept')
   await loseHosts(lost)
   await untilLeaderless('node1')
@@ -17,5 +17,5 @@ test('a survivor that is damaged before the resumed run does not replace its goo
 
   const refused = await expectEnd(site.run(command), 3, /has prepared on node1[^:]*: revision \d+, 1 key/)
   await expectDone(site.run([...advised(refused, /--from \S+\.db/), '--yes']))
-  expect(await keysOn('node1')).toEqual(['kept'])
+  expect(await readKeysOn('node1')).toEqual(['kept'])
 })

@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 
 import type { ClusterStatus } from '#features/status/model.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
+import { expectCleanedUp } from '../support/expect-cleaned-up.ts'
 import { hideHosts } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, expectDone, eventText, problemText } from '../support/run-events.ts'
@@ -19,7 +20,7 @@ async function warningsOf(site: Site): Promise<string[]> {
 }
 
 test(
-  'members whose hosts were unreachable when their cluster ended are reported until they are stopped permanently',
+  'members whose hosts were unreachable when their cluster ended are reported until their hosts are cleaned up',
   { timeout: 300_000 },
   async () => {
     await labReset([fresh])
@@ -27,7 +28,7 @@ test(
     const file = join(site.folder, 'backup.db')
     await expectDone(site.run(['snapshot save', file]))
     const mayRun = (name: NodeName, state: string) =>
-      new RegExp(`${name} \\(${labHost(name).address}\\) ${state}[^]*systemctl disable --now etcd`)
+      new RegExp(`${name} \\(${labHost(name).address}\\) ${state}[^]*member remove ${labHost(name).address}`)
     const show = await hideHosts(lost, '22,2379')
     site.edit({ nodes: { [fresh]: { address: labHost(fresh).address } } })
     for (const command of [
@@ -46,9 +47,17 @@ test(
     const serving = await warningsOf(site)
     expect(serving).toEqual(lost.map((name) => expect.stringMatching(mayRun(name, 'still serves clients'))))
     for (const name of lost) await hostOutput(name, 'systemctl disable --now etcd')
-    expect(await warningsOf(site)).toEqual([])
-    // `up` deletes their records, so no command connects to their hosts any more.
     await expectDone(site.run('up'))
+    expect(await warningsOf(site)).toEqual(
+      lost.map((name) => expect.stringMatching(mayRun(name, 'still has its timers'))),
+    )
+    expect((await site.run('status')).code).toBe(4)
+    for (const name of lost) {
+      expect((await site.run(['member remove', labHost(name).address])).code).toBe(3)
+      await expectDone(site.run(['member remove', labHost(name).address, '--yes']))
+      await expectCleanedUp(name)
+    }
+    // Their records are deleted, so no command connects to their hosts any more.
     await hideHosts(lost, '22,2379')
     expect(await warningsOf(site)).toEqual([])
     const again = await site.run('up')

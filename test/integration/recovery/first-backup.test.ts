@@ -12,8 +12,8 @@ import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
 import { expectDone, problemsOf } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
-import { keysOn, long, put } from './lost-quorum.ts'
+import { openSiteStore } from '../support/store.ts'
+import { readKeysOn, long, put } from './lost-quorum.ts'
 
 const backup = { every: '6h', journal: '1m', copyWith: ['cp', '{file}', '/srv/copies/{name}'] }
 let site: Site
@@ -62,7 +62,7 @@ test('the writes right after a restore survive the loss of all hosts', long, asy
   // The new host has no directory for the copies.
   const recovered = await expectEnd(site.run(['recover', '--from', copies, '--yes']), 0, /with the journal/)
   expect(warningsOf(recovered)).toMatch(/may have no backup or copy yet.*copyWith could not copy/s)
-  expect(await keysOn('node1')).toEqual(['first', 'second'])
+  expect(await readKeysOn('node1')).toEqual(['first', 'second'])
   expect(await listedBackups(site)).toContainEqual(expect.objectContaining({ clusterId: await clusterId() }))
 
   const choice = new RegExp(`--cluster-id ${lostId} for .*its journal reaches revision 2\\d{9}`)
@@ -73,5 +73,5 @@ test('the writes right after a restore survive the loss of all hosts', long, asy
 })
 
 async function clusterId(): Promise<string | undefined> {
-  return (await storeOf(site)).records.formed?.clusterId
+  return (await openSiteStore(site)).records.formed?.clusterId
 }

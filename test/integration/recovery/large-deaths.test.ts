@@ -4,20 +4,21 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { isLargeFile } from '#features/past/api.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { loadClients } from '../support/cluster.ts'
 import { expectEqualVoters, expectWritten, makeLarge, writeEverywhere } from '../support/large-database.ts'
 import { nodesInFile, ownEtcdctl } from '../support/lost-hosts.ts'
 import { advised, expectEnd } from '../support/restores.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
 import { cases } from '../support/tier.ts'
-import { clusterOn, long, loseHosts, three } from './lost-quorum.ts'
+import { deployClusterOn, long, loseHosts, three } from './lost-quorum.ts'
 
-test.for(cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))(
+test.for(cases([usualRelease], [labRelease['3.4'], '3.5.30', newestRelease]))(
   'etcd %s: no write is lost if the first or the second member dies during a restore, with authentication and NOSPACE',
   long,
   async (version) => {
     // Members differ by several MiB of free pages. The smallest must be large when the largest reaches the quota.
-    const site = await clusterOn(three, { version, settings: { 'quota-backend-bytes': '56MiB' } })
+    const site = await deployClusterOn(three, { version, settings: { 'quota-backend-bytes': '56MiB' } })
     const file = join(site.folder, 'saved.db')
     await hostOutput(
       'node1',
@@ -29,7 +30,7 @@ test.for(cases(['3.6.18'], ['3.4.23', '3.5.30', '3.7.5']))(
     expect(isLargeFile(file), 'the restore goes through one member').toBe(true)
     await expectDone(site.run(['down', '--yes']))
     site.edit({ settings: { 'quota-backend-bytes': '128MiB' } })
-    const writer = writeEverywhere(await clientsOf(site))
+    const writer = writeEverywhere(await loadClients(site))
     onTestFinished(async () => void (await writer.stop()))
     const interrupt = async (command: string[], change: string): Promise<void> => {
       const run = await site.run(command, { killAfter: `"change-end".*${change}` })

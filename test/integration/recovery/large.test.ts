@@ -7,15 +7,15 @@ import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { postponeTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
-import { advised, dataOn, expectEnd } from '../support/restores.ts'
+import { advised, readDataOn, expectEnd } from '../support/restores.ts'
 import { expectDone, notesOf } from '../support/run-events.ts'
-import { clusterOn, database, loseHosts, lost, put, recover, three } from './lost-quorum.ts'
+import { deployClusterOn, database, loseHosts, lost, put, recover, three } from './lost-quorum.ts'
 
 const serves = 'the cluster serves'
 const long = { timeout: 800_000 }
 
 test('a large backup and a large survivor stay on the hosts, and a large file is uploaded once', long, async () => {
-  const site = await clusterOn(three, { backup: { every: '6h' } })
+  const site = await deployClusterOn(three, { backup: { every: '6h' } })
   await makeLarge(site)
   await postponeTimer()
   await expectDone(site.run('backup now'))
@@ -27,7 +27,7 @@ test('a large backup and a large survivor stay on the hosts, and a large file is
   expect(notesOf(await site.run(replace, { killAfter: serves }))).toContain(serves)
   expect(await traffic()).toBeLessThan(5e6)
   const restored = await expectEnd(site.run(replace), 0, /survives a failure again[^]*to undo the restore/)
-  expect(await dataOn('node3')).toMatchObject({ keys: 36 })
+  expect(await readDataOn('node3')).toMatchObject({ keys: 36 })
   await expectEqualVoters(three)
 
   // The old data was fetched in the end.
@@ -49,15 +49,15 @@ test('a large backup and a large survivor stay on the hosts, and a large file is
   const recovered = await expectEnd(site.run(recover), 0, /survives no failure/)
   const [, copy = ''] = /snapshot saved: (\S+)/.exec(notesOf(recovered)) ?? []
   expect(await snapshotStatus(copy)).toMatchObject({ isProven: true, totalKeys: 37 })
-  expect(await dataOn('node1')).toMatchObject({ keys: 37 })
+  expect(await readDataOn('node1')).toMatchObject({ keys: 37 })
 })
 
 test('large survivors are compared on their hosts, and the second is a source if the first dies', long, async () => {
   onTestFinished(async () => void (await labReset(['node4'])), 120_000)
-  const site = await clusterOn([...three, 'node4'])
+  const site = await deployClusterOn([...three, 'node4'])
   await makeLarge(site)
   await hostOutput('node1', `${ownEtcdctl} put marked the-right-value`)
-  await expect.poll(async () => (await dataOn('node2')).keys).toBe(37)
+  await expect.poll(async () => (await readDataOn('node2')).keys).toBe(37)
   // Only node1 compacts the last revision, so etcd's own hashes of the two survivors cannot be compared.
   await hostOutput('node2', 'systemctl stop etcd')
   await hostOutput(

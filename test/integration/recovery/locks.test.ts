@@ -2,9 +2,9 @@ import type { ChildProcess } from 'node:child_process'
 import { copyFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 
-import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
+import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
 import { isStopped } from '../../instruments/while-stopped.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { postponeTimer } from '../support/backups.ts'
@@ -83,14 +83,13 @@ test.runIf(await hasReleasedCommits())(
   'a restore that 1.2.0 has begun gives all members the same data',
   long,
   async () => {
-    const old = await buildReleasedProgram('ea3565b5')
-    onTestFinished(() => old.remove())
+    const released = await buildReleasedProgram(releases['1.2.0'])
     await takeLocks()
     const file = join(site.folder, 'released.db')
     await expectDone(site.run(['snapshot save', file]))
     await handOver()
     const command = [...replace, file, '--no-snapshot']
-    const killed = await site.run(command, { program: old.program, killAfter: '"wave".*"what":"start' })
+    const killed = await site.run(command, { program: released, killAfter: '"wave".*"what":"start' })
     expect(killed.signal).toBe('SIGKILL')
     // As if its host had been the slowest.
     await hostOutput('node3', 'rm -r /var/lib/etcd/member')

@@ -3,9 +3,9 @@ import { expect, onTestFinished } from 'vitest'
 import type { ClusterStatus } from '#features/status/model.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset, onHost, type NodeName } from '../../lab/lab.ts'
-import { clientsAt } from '../support/cluster.ts'
+import { loadClientsAt } from '../support/cluster.ts'
 import { hideHosts, ownEtcdctl } from '../support/lost-hosts.ts'
-import { eventText, expectDone, problemText } from '../support/run-events.ts'
+import { expectDone, expectOutcome, type Outcome } from '../support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
 
 export const three: NodeName[] = ['node1', 'node2', 'node3']
@@ -14,7 +14,7 @@ export const recover = ['recover', '--gone', 'node2,node3', '--yes']
 export const long = { timeout: 400_000 }
 export const database = '/var/lib/etcd/member/snap/db'
 
-export async function clusterOn(
+export async function deployClusterOn(
   hosts: NodeName[],
   options: Partial<SiteOptions> = {},
   spare: NodeName[] = [],
@@ -33,17 +33,15 @@ export async function loseHosts(hosts: NodeName[]): Promise<() => Promise<unknow
   return show
 }
 
-export async function writerOn(site: Site, without: NodeName[]) {
-  const clients = await clientsAt(site, Object.fromEntries(without.map((host) => [host, undefined])))
+export async function startWriterOn(site: Site, without: NodeName[]) {
+  const clients = await loadClientsAt(site, Object.fromEntries(without.map((host) => [host, undefined])))
   const writer = await startRecorder({ ...clients, writers: 1, rate: 0.1 })
   onTestFinished(() => writer.abandon())
   return writer
 }
 
-export async function expectEnd(site: Site, command: string[], code: number, text: RegExp): Promise<void> {
-  const run = await site.run(command)
-  expect(run.code, problemText(run)).toBe(code)
-  expect(eventText(run)).toMatch(text)
+export async function expectEnd(site: Site, command: string[], code: number, ...outcomes: Outcome[]): Promise<void> {
+  expectOutcome(await site.run(command), code, outcomes)
 }
 
 /** Waits for a leader first, so that the key is written only once. */
@@ -52,10 +50,10 @@ export async function put(host: NodeName, key: string): Promise<void> {
   await hostOutput(host, `${ownEtcdctl} put ${key} yes`)
 }
 
-export async function keysOn(host: NodeName): Promise<string[]> {
+export async function readKeysOn(host: NodeName): Promise<string[]> {
   return (await hostOutput(host, `${ownEtcdctl} get '' --prefix --keys-only`)).trim().split(/\s+/)
 }
 
-export async function statusOf(site: Site): Promise<ClusterStatus> {
+export async function readClusterStatus(site: Site): Promise<ClusterStatus> {
   return JSON.parse((await site.run('status')).stdout) as ClusterStatus
 }

@@ -9,9 +9,9 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { directClient } from '../keys/client.ts'
 import { postponeTimer } from '../support/backups.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
-import { dataOn, expectEnd } from '../support/restores.ts'
+import { readDataOn, expectEnd } from '../support/restores.ts'
 import { eventText, expectDone, expectOneLock, summaryOf } from '../support/run-events.ts'
-import { clusterOn, long, three } from './lost-quorum.ts'
+import { deployClusterOn, long, three } from './lost-quorum.ts'
 
 // Service registries keep one lease for each instance.
 
@@ -19,7 +19,7 @@ const count = Number(process.env['LEASES'] ?? 12_000)
 const large = 36
 
 test('a restore needs no command for each lease, from a file or from a backup on a host', long, async () => {
-  const site = await clusterOn(three, { backup: { every: '90d' } })
+  const site = await deployClusterOn(three, { backup: { every: '90d' } })
   await postponeTimer()
   await makeLarge(site, large)
   const kv = await directClient(site)
@@ -36,7 +36,7 @@ test('a restore needs no command for each lease, from a file or from a backup on
     expect(eventText(run)).not.toMatch(/locks-lost|locks-not-read/)
     expect(mostCommands(run)).toBeLessThan(130)
     expectOneLock(run)
-    expect(await dataOn('node3')).toMatchObject({ keys: large + count })
+    expect(await readDataOn('node3')).toMatchObject({ keys: large + count })
     await expectEqualVoters(three)
   }
 })

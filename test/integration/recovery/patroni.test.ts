@@ -5,7 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
-import { members, settingsFor } from '../clients/programs.ts'
+import { members, readSettingsFor } from '../clients/programs.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { currentPatroni } from '../support/patroni.ts'
 import {
@@ -39,7 +39,7 @@ describe.runIf(debianMissing() === undefined).each(versions)('Patroni %s', { tim
     await installPair(version === currentPatroni ? version : undefined)
     const clients = { patroni: { cn: 'patroni', deliver: pairDelivery } }
     site = await newCluster(members, { tls: { clients } })
-    await startPair(await settingsFor(site, 'patroni'))
+    await startPair(await readSettingsFor(site, 'patroni'))
     file = join(site.folder, 'patroni.db')
     await expectDone(site.run(['snapshot save', file]))
   })

@@ -4,15 +4,15 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { onTerminal } from '../../instruments/on-terminal.ts'
-import { buildReleasedProgram, hasReleasedCommits } from '../../instruments/released-program.ts'
+import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { loadClients } from '../support/cluster.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { expectEnd, runHeld } from '../support/restores.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
-import { clusterOn, keysOn, long, lost, put, recover, statusOf, three } from './lost-quorum.ts'
+import { deployClusterOn, readKeysOn, long, lost, put, recover, readClusterStatus, three } from './lost-quorum.ts'
 
 // The new data is built beside the old, and the old cluster ends only afterwards.
 
@@ -22,7 +22,7 @@ test(
   'data that cannot be built leaves the cluster whole, and a restore keeps units and certificates',
   long,
   async () => {
-    const site = await clusterOn(three)
+    const site = await deployClusterOn(three)
     const file = join(site.folder, 'early.db')
     await put('node1', 'early')
     await expectDone(site.run(['snapshot save', file]))
@@ -36,18 +36,18 @@ test(
     await expectEnd(site.run([...replace, file]), 1, /node2[^]*restore the snapshot/)
     expect(await onAll('pgrep -x etcd')).toEqual(processes)
     expect(await onAll('ls /var/lib/etcd')).toEqual(three.map(() => 'member\n'))
-    expect(await statusOf(site)).toMatchObject({ exitCode: 0, operation: null })
+    expect(await readClusterStatus(site)).toMatchObject({ exitCode: 0, operation: null })
 
     const run = await expectEnd(site.run([...replace, file]), 0, /restore the snapshot[^]*stop and disable/)
     expect(eventText(run)).not.toMatch(/stop and disable[^]*restore the snapshot/)
-    expect(await keysOn('node3')).toEqual(['early'])
+    expect(await readKeysOn('node3')).toEqual(['early'])
     expect(await onAll(files)).toEqual(before)
     await expectDone(site.run('plan'))
   },
 )
 
 test('a lock that is released after the preparation of large data does not come back', long, async () => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await makeLarge(site)
   const grant = "$(etcdctl lease grant 300 | cut -d ' ' -f 2)"
   await hostOutput('node1', `for name in held late old; do etcdctl put /locks/$name a --lease=${grant}; done`)
@@ -77,15 +77,15 @@ test('a lock that is released after the preparation of large data does not come 
 })
 
 test('a host that answers during the wait or the question gets its cluster back', long, async () => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await put('node1', 'kept')
-  const { clusterId } = await statusOf(site)
+  const { clusterId } = await readClusterStatus(site)
   const expectOldCluster = async (): Promise<void> => {
     await put('node1', 'later')
-    expect(await keysOn('node1')).toEqual(['kept', 'later'])
+    expect(await readKeysOn('node1')).toEqual(['kept', 'later'])
     expect(nodesInFile(site)).toEqual(three)
     expect(await hostOutput('node1', 'ls /var/lib/etcd')).toBe('member\n')
-    expect(await statusOf(site)).toMatchObject({ clusterId, operation: null })
+    expect(await readClusterStatus(site)).toMatchObject({ clusterId, operation: null })
   }
   // With this limit, the wait for the dead hosts outlasts the preparation on any machine.
   const { ssh = {} } = site.inventory
@@ -112,9 +112,9 @@ test('a host that answers during the wait or the question gets its cluster back'
 })
 
 test('hanging clients do not delay the stop of a survivor, and its data stays on its host', long, async () => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await put('node1', 'kept')
-  const { endpoints, tls } = await clientsOf(site)
+  const { endpoints, tls } = await loadClients(site)
   const client = etcdApi(endpoints[0]!.url, tls)
   onTestFinished(() => client.close())
   await freeze(lost)
@@ -122,7 +122,7 @@ test('hanging clients do not delay the stop of a survivor, and its data stays on
   const run = await site.run(recover).finally(() => clearInterval(requests))
   expect(run.code, eventText(run)).toBe(0)
   expect(await hostOutput('node1', 'journalctl -u etcd -o cat -n 2000')).toContain('status=9/KILL')
-  expect(await keysOn('node1')).toEqual(['kept'])
+  expect(await readKeysOn('node1')).toEqual(['kept'])
   const downloads = eventsOf(run, 'task-end').filter(({ what }) => what.includes('copy'))
   expect(downloads.map(({ what }) => what)).toEqual(['fetch a copy from node1'])
   expect(eventText(run)).toMatch(/the cluster serves[^]*fetch a copy/)
@@ -132,17 +132,16 @@ test.runIf(await hasReleasedCommits()).for(['rename the data', 'restore the snap
   'a recovery that 1.3.0 has begun is finished after "%s"',
   long,
   async (change) => {
-    const old = await buildReleasedProgram('7cb0582a')
-    onTestFinished(() => old.remove())
-    const site = await clusterOn(three)
+    const released = await buildReleasedProgram(releases['1.3.0'])
+    const site = await deployClusterOn(three)
     if (change === 'restore the snapshot') await makeLarge(site)
     await put('node1', 'kept')
     await Promise.all(lost.map((host) => hostOutput(host, 'systemctl stop etcd; rm -r /var/lib/etcd/member')))
     await untilLeaderless('node1')
-    const killed = await site.run(['recover', '--yes'], { program: old.program, killAfter: `"change-end".*${change}` })
+    const killed = await site.run(['recover', '--yes'], { program: released, killAfter: `"change-end".*${change}` })
     expect(killed.signal, eventText(killed)).toBe('SIGKILL')
     await expectDone(site.run(['recover', '--yes']))
-    expect(await keysOn('node3')).toContain('kept')
+    expect(await readKeysOn('node3')).toContain('kept')
     await expectEqualVoters(three)
   },
 )

@@ -4,14 +4,15 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 import type { ClusterStatus } from '#features/status/model.ts'
+import { coded } from '../../facts.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { hideHosts, nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { advised, dataOn, expectEnd, expectRefused, killAfter, putKeys } from '../support/restores.ts'
+import { advised, readDataOn, expectEnd, expectRefused, killAfter, putKeys } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
 import { copyFolder, newSite } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 
 test(
   'recover refuses before it stops the survivor, and then works with an old pki/, without a secret and without a new host',
@@ -29,14 +30,14 @@ test(
     await expectDone(site.run('up'))
     const oldPki = join(site.folder, 'old-pki')
     copyFolder(site.pki, oldPki)
-    const leaked = (await storeOf(site)).leaf('app', 'client')!.serial
+    const leaked = (await openSiteStore(site)).leaf('app', 'client')!.serial
     await putKeys('node1')
     await expectDone(site.run('backup now'))
 
     // The copy of pki/ knows neither the present cluster, nor its certificates, nor the revocation.
     await expectDone(site.run(['snapshot restore', '--replace', '--latest', '--yes', '--no-snapshot']))
     await expectDone(site.run('rotate-certs'))
-    await expectDone(site.run(['certs revoke', 'app', '--yes']))
+    await expectDone(site.run(['certs revoke', 'app', '--yes', '--allow-downtime']))
     await putMegabytes(30, 'large/$i')
     rmSync(site.pki, { recursive: true })
     renameSync(oldPki, site.pki)
@@ -67,13 +68,13 @@ test(
 
     await killAfter(site, recover, 'move the new data')
     await hideHosts(['node3'])
-    const died = await expectEnd(site.run(recover), 3, /node3 \S+ cannot be reached/)
+    const died = await expectEnd(site.run(recover), 3, coded('gone-unconfirmed', 'node3'))
     await expectEnd(site.run(advised(died, /--gone node2,node3/)), 0, /clear the alarms[^]*RESTIC_PASSWORD/)
     expect(nodesInFile(site)).toEqual(['node1'])
     expect(await hostOutput('node1', 'etcdctl alarm list && etcdctl put accepted yes')).toBe('OK\n')
-    const { revision, keys } = await dataOn('node1')
+    const { revision, keys } = await readDataOn('node1')
     expect([revision > 2_000_000_000, keys > 125]).toEqual([true, true])
-    expect((await storeOf(site)).isRevoked(leaked)).toBe(true)
+    expect((await openSiteStore(site)).isRevoked(leaked)).toBe(true)
   },
 )
 
@@ -99,9 +100,9 @@ test(
     expect(quorum).toMatchObject({ voters: 1, healthy: 0 })
     expect(JSON.stringify(warnings)).toContain('etcd-deploy recover --gone node1')
     const recover = ['recover', '--gone', 'node1', '--yes']
-    const unknown = await expectEnd(site.run(recover), 3, /unknown whether it has a leader/)
+    const unknown = await expectEnd(site.run(recover), 3, coded('leader-unknown'))
     await expectDone(site.run(advised(unknown, /^exec/)))
     await expectDone(site.run(recover))
-    expect(await dataOn('node2')).toMatchObject({ keys: 120 })
+    expect(await readDataOn('node2')).toMatchObject({ keys: 120 })
   },
 )

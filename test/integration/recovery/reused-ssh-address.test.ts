@@ -8,11 +8,11 @@ import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
 import { run } from '../../lab/process.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { expectDone } from '../support/run-events.ts'
-import { storeOf } from '../support/store.ts'
-import { clusterOn, expectEnd, long, loseHosts, lost, recover, statusOf, three } from './lost-quorum.ts'
+import { openSiteStore } from '../support/store.ts'
+import { deployClusterOn, expectEnd, long, loseHosts, lost, recover, readClusterStatus, three } from './lost-quorum.ts'
 
 test('a new member that answers at the SSH address of a gone host does not count as that host', long, async () => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await loseHosts(lost)
   await untilLeaderless('node1')
   await expectDone(site.run(recover))
@@ -20,8 +20,9 @@ test('a new member that answers at the SSH address of a gone host does not count
   await Promise.all(lost.map((host) => setAddresses(host, [otherAddress(host), labHost(host).address])))
   const moved = lost.map((host) => [host, { address: otherAddress(host) }] as const)
   site.edit({ nodes: { ...site.inventory.nodes, ...Object.fromEntries(moved) } })
-  const warnings = async (): Promise<string> => (await statusOf(site)).warnings.map(({ message }) => message).join('\n')
-  const ended = async (): Promise<string[]> => (await storeOf(site)).records.ended.map(({ name }) => name)
+  const warnings = async (): Promise<string> =>
+    (await readClusterStatus(site)).warnings.map(({ message }) => message).join('\n')
+  const ended = async (): Promise<string[]> => (await openSiteStore(site)).records.ended.map(({ name }) => name)
   const memberPid = (): Promise<string> => hostOutput('node2', 'pgrep -x etcd')
 
   // The new member runs, but its host has no record of the cluster's ID yet.
@@ -41,11 +42,11 @@ test('a new member that answers at the SSH address of a gone host does not count
   await expectDone(site.run('up'))
   // Nothing has shown that the old host has lost its data.
   expect(await warnings()).toMatch(/node3 \S+ is gone, but may come back/)
-  expect(await statusOf(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
+  expect(await readClusterStatus(site)).toMatchObject({ exitCode: 0, quorum: { healthy: 3 } })
 })
 
 test('a survivor that answers at the SSH address of a dead host does not block recover', long, async () => {
-  const site = await clusterOn(['node1', 'node2'])
+  const site = await deployClusterOn(['node1', 'node2'])
   const floating = otherAddress('node5')
   await setAddresses('node2', [labHost('node2').address, floating])
   const knownHosts = join(site.folder, 'known_hosts')
@@ -65,7 +66,7 @@ test('a survivor that answers at the SSH address of a dead host does not block r
   await expectDone(site.run(['recover', '--gone', 'node2', '--yes']))
   await expectEnd(site, ['member remove', 'node2'], 3, /leads to a present member[^]*if the host no longer exists/)
   await expectDone(site.run(['member remove', node2.address]))
-  expect((await storeOf(site)).records.ended).toEqual([])
+  expect((await openSiteStore(site)).records.ended).toEqual([])
 })
 
 // Unlike a host that `recover` has left out, a removed member can serve no cluster. So its name is not refused.
@@ -73,7 +74,7 @@ test.for([
   ['the same SSH address', labHost('node3').address, labHost('node3').address],
   ['a second address', otherAddress('node3'), 'node3'],
 ] as const)('a cleanup is given up if a new member has the host, with %s', long, async ([, host, word]) => {
-  const site = await clusterOn(three)
+  const site = await deployClusterOn(three)
   await loseHosts(['node3'])
   await expectDone(site.run(['member remove', 'node3', '--yes']))
   await labReset(['node3'])
@@ -84,7 +85,7 @@ test.for([
   const pid = await hostOutput('node3', 'pgrep -x etcd')
 
   await expectEnd(site, ['member remove', word], 0, /SSH address now leads to fresh/)
-  expect((await storeOf(site)).records.left).toEqual([])
+  expect((await openSiteStore(site)).records.left).toEqual([])
   expect(await hostOutput('node3', 'pgrep -x etcd')).toBe(pid)
-  expect(await statusOf(site)).toMatchObject({ exitCode: 0, operation: null, quorum: { healthy: 3 } })
+  expect(await readClusterStatus(site)).toMatchObject({ exitCode: 0, operation: null, quorum: { healthy: 3 } })
 })

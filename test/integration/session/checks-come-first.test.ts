@@ -231,7 +231,7 @@ describe('no host changes with TLS', { timeout: 120_000 }, () => {
     rmSync(record)
     expect([code, revisions()]).toEqual([3, before])
     const removals = [causes['no backup secret'].arrange(), causes['no binaries'].arrange()]
-    const codes = [(await certs('revoke', 'old')).code, (await site.run('rotate-certs')).code]
+    const codes = [(await certs('revoke', 'old', '--allow-downtime')).code, (await site.run('rotate-certs')).code]
     for (const remove of removals) remove()
     expect(codes).toEqual([0, 0])
   })

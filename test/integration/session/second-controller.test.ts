@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
-import { keysOn, long, loseHosts, lost, recover, statusOf, three } from '../recovery/lost-quorum.ts'
+import { readKeysOn, long, loseHosts, lost, recover, readClusterStatus, three } from '../recovery/lost-quorum.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -38,7 +38,7 @@ test('cancels a removal, and takes neither its command nor its edit from the hos
   expect(existsSync(imported)).toBe(false)
   expect(cancelled.stdout).toContain(`node3: { address: '${labHost('node3').address}' }`)
   site.edit({})
-  expect((await statusOf(site)).operation).toBeNull()
+  expect((await readClusterStatus(site)).operation).toBeNull()
 })
 
 test('finishes a change of a port with the command that status prints', long, async () => {
@@ -70,14 +70,16 @@ test('rolls a CA rotation back only if its user says so, and then to the CA in p
   expect(JSON.parse(readFileSync(localRecord(), 'utf8'))).toMatchObject({ args: { from: 1 } })
   rmSync(localRecord())
   await expectDone(site.run(['rotate-certs', '--ca', '--abort', '--no-pause']))
-  expect((await statusOf(site)).operation).toBeNull()
+  expect((await readClusterStatus(site)).operation).toBeNull()
 })
 
 test('finishes a restore with its own copy of the snapshot', long, async () => {
   const file = join(site.folder, 'saved.db')
   await expectDone(site.run(['snapshot save', file]))
   await interrupt(['snapshot restore', '--replace', file, '--yes', '--no-snapshot'])
-  expect((await statusOf(site)).operation?.finish).toBe(`etcd-deploy snapshot restore --replace FILE -i ${site.file}`)
+  expect((await readClusterStatus(site)).operation?.finish).toBe(
+    `etcd-deploy snapshot restore --replace FILE -i ${site.file}`,
+  )
   await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
   await expectHealthy('node1')
 })
@@ -96,7 +98,7 @@ test('finishes a recovery, and writes no file that a host names', long, async ()
   await expectClaimed(recover)
   await finishAsPrinted('recover --gone node2,node3 --from node1')
   expect(readFileSync(own, 'utf8')).toBe('of the controller')
-  expect(await keysOn('node1')).toContain('kept')
+  expect(await readKeysOn('node1')).toContain('kept')
 })
 
 /** Kills a command once the hosts have its record. Without the local record, the site is like a second controller. */
@@ -123,9 +125,9 @@ async function expectClaimed(command: string[], code = 'operation-claimed'): Pro
 
 async function finishAsPrinted(words: string): Promise<void> {
   const finish = `etcd-deploy ${words} -i ${site.file}`
-  expect((await statusOf(site)).operation).toMatchObject({ finish, claimed: true })
+  expect((await readClusterStatus(site)).operation).toMatchObject({ finish, claimed: true })
   await expectDone(site.run([...words.split(' '), '--yes']))
-  expect((await statusOf(site)).operation).toBeNull()
+  expect((await readClusterStatus(site)).operation).toBeNull()
 }
 
 function localRecord(): string {

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { etcdApi } from '../../instruments/etcd-api.ts'
 import { hostOutput } from '../../lab/lab.ts'
 import { preparePkiTools, type PkiTools } from '../../lab/releases/pki-tools.ts'
-import { foundSite } from '../adoption/found-site.ts'
+import { unmanagedSite } from '../adoption/found-site.ts'
 import { eventText, expectDone } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 
@@ -13,7 +13,7 @@ test(
   'adopt keeps a CA whose key is on no host, and its signer signs the login as root and the next certificates',
   { timeout: 300_000 },
   async () => {
-    const site = await foundSite('guide-auth', ['node1'])
+    const site = await unmanagedSite('guide-auth', ['node1'])
     onTestFinished(() => site.remove())
     await hostOutput('node1', 'rm /etc/etcd/ssl/ca-key.pem')
     const { run } = await site.look()

@@ -9,12 +9,12 @@ import { labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { companyCa } from '../../unit/pki/signer/company-ca.ts'
 import { follow } from '../docs/follow.ts'
 import { readerAt } from '../docs/reader.ts'
-import { statusOf } from '../recovery/lost-quorum.ts'
+import { readClusterStatus } from '../recovery/lost-quorum.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
 import { eventText, expectDone, problemsOf, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf } from '../support/store.ts'
+import { openSiteStore } from '../support/store.ts'
 import { expectKeyAbsent } from './cfssl-service.ts'
 import { pageCa as first, signer } from './page.ts'
 import { signByHand } from './sign-by-hand.ts'
@@ -35,22 +35,27 @@ test('the commands of docs/signer.md form a cluster whose certificates have only
   reader.moveIn()
   for (const [page, followed] of Object.entries(signer(site))) await follow(page, reader, followed)
   await expectHealthy('node1')
-  const { certificate } = (await storeOf(site)).leaf('node1', 'server') ?? {}
+  const { certificate } = (await openSiteStore(site)).leaf('node1', 'server') ?? {}
   expect(certificate).toMatchObject({ dnsNames: [], ipAddresses: [labHost('node1').address] })
-  expect((await statusOf(site)).warnings).toContainEqual(expect.objectContaining({ code: 'maintain-not-scheduled' }))
+  expect((await readClusterStatus(site)).warnings).toContainEqual(
+    expect.objectContaining({ code: 'maintain-not-scheduled' }),
+  )
   await expectDone(site.run(['maintain', '--every', '1d']))
-  expect(await statusOf(site)).toMatchObject({ exitCode: 0 })
+  expect(await readClusterStatus(site)).toMatchObject({ exitCode: 0 })
 })
 
 test('member add pauses before its first change, and status shows what is outstanding', async () => {
   site.edit({ nodes: { ...site.inventory.nodes, node2: { address: labHost('node2').address } } })
   const add = ['member add', 'node2', '--yes']
-  await expectPaused(add, 'node2 (server), node2 (peer)')
-  expect(await statusOf(site)).toMatchObject({
+  await expectPaused(add, 'node2 (server), node2 (peer), admin@node2 (client)')
+  expect(await readClusterStatus(site)).toMatchObject({
     operation: null,
-    certificateRequests: ['server', 'peer'].map((use) => ({ name: 'node2', use, state: 'outstanding' })),
+    certificateRequests: [
+      ...['server', 'peer'].map((use) => ({ name: 'node2', use, state: 'outstanding' })),
+      { name: 'admin@node2', use: 'client', state: 'outstanding' },
+    ],
   })
-  await answer(first, ['test-node2-peer.csr', 'test-node2-server.csr'])
+  await answer(first, ['test-admin@node2-client.csr', 'test-node2-peer.csr', 'test-node2-server.csr'])
   await expectDone(site.run(add))
   await expectHealthy('node2')
 })
@@ -70,7 +75,8 @@ test('a new subject stops no command, and up installs its answers without a rest
   expect(up.code, eventText(up)).toBe(0)
   expect(eventText(up)).toMatch(/these certificates work, but differ from the inventory: node1 \(server\)/)
   const members = hosts.flatMap((host) => [`test-${host}-peer.csr`, `test-${host}-server.csr`])
-  await answer(first, ['test-admin-client.csr', ...members])
+  const admins = ['test-admin-client.csr', ...hosts.map((host) => `test-admin@${host}-client.csr`)]
+  await answer(first, [...admins, ...members])
   const { changed, restarted } = summaryOf(await site.run('up'))
   expect([changed.toSorted(), restarted]).toEqual([hosts, []])
 })
@@ -81,7 +87,7 @@ test('rotate-certs pauses, but the nightly job makes no request before it is due
   await answer(first, ['test-node1-server.csr', 'test-node2-server.csr'])
   await expectDone(site.run(renew))
   await expectDone(site.run(['rotate-certs', '--if-expiring', '400d', '--only', 'server']))
-  const status = await statusOf(site)
+  const status = await readClusterStatus(site)
   expect([status.exitCode, status.certificateRequests]).toEqual([0, undefined])
 })
 
@@ -91,8 +97,8 @@ test('a move to another CA gets all its certificates before it begins', { timeou
   await expectPaused(move, 'node1 (server), node2 (server)')
   await answer(next, ['test-node1-server.csr', 'test-node2-server.csr'])
   await expectDone(site.run(move))
-  expect((await storeOf(site)).leaf('node2', 'server')?.certificate.issuer).toContain('Next Issuing CA')
-  const status = await statusOf(site)
+  expect((await openSiteStore(site)).leaf('node2', 'server')?.certificate.issuer).toContain('Next Issuing CA')
+  const status = await readClusterStatus(site)
   expect(status.exitCode, JSON.stringify([status.drift, status.warnings])).toBe(0)
   for (const ca of [first, next]) await expectKeyAbsent(ca, site.folder)
 })

@@ -12,15 +12,15 @@ import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
 import type { CompanyCa } from '../../unit/pki/signer/company-ca.ts'
-import { keysOn, long, loseHosts, put, statusOf } from '../recovery/lost-quorum.ts'
+import { readKeysOn, long, loseHosts, put, readClusterStatus } from '../recovery/lost-quorum.ts'
 import { clientsWith, expectAccepted, expectRefused } from '../support/expect-accepted.ts'
 import { footprints } from '../support/footprint.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { openGateway } from '../support/gateway.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { eventsOf, eventText, expectDone, problemsOf, problemText, summaryOf } from '../support/run-events.ts'
 import { differing, servedSerials } from '../support/served-certificates.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf, tlsOf } from '../support/store.ts'
+import { openSiteStore, loadClientTls } from '../support/store.ts'
 import { expectKeyAbsent, startCfssl, type CfsslService } from './cfssl-service.ts'
 
 const two: NodeName[] = ['node1', 'node2']
@@ -57,7 +57,7 @@ test('up, a delivery and member add get certificates of one day, which status do
   site.edit({ nodes: { ...site.inventory.nodes, node3: { address: labHost('node3').address } } })
   await expectDone(site.run(['member add', 'node3', '--yes']))
   await expectDone(site.run(['maintain', '--every', '1h']))
-  expect(await statusOf(site)).toMatchObject({ exitCode: 0, certificatesDue: [] })
+  expect(await readClusterStatus(site)).toMatchObject({ exitCode: 0, certificatesDue: [] })
   const delivered = readCertificate(await hostOutput('node1', 'cat /etc/app/app.crt'))
   expect(delivered.issuer).toContain('Etcd Issuing CA')
   expect(delivered.notAfter.getTime() - Date.now()).toBeLessThan(86_400_000)
@@ -66,7 +66,7 @@ test('up, a delivery and member add get certificates of one day, which status do
 })
 
 test('members reject root of the CA above the issuing one', async () => {
-  await expectRefused(['node1'], { ...(await tlsOf(site, 'app')), ...(await rootOf(own.ca, 'root')) })
+  await expectRefused(['node1'], { ...(await loadClientTls(site, 'app')), ...(await rootOf(own.ca, 'root')) })
 })
 
 test('the cluster moves to our own CA without a failed write', long, async () => {
@@ -76,12 +76,12 @@ test('the cluster moves to our own CA without a failed write', long, async () =>
 
 test("with for: ['server'], a shared CA admits no stranger, and the JSON gateway works", long, async () => {
   await moveTo({ ...shared.signer('web'), for: ['server'] })
-  const app = await tlsOf(site, 'app')
+  const app = await loadClientTls(site, 'app')
   expect(await trustedBy('node1')).toEqual([expect.stringMatching(/^etcd CA test/)])
   await expectRefused(['node1'], { ...app, ...(await rootOf(shared.ca, 'issuing')) })
   // Members send the issuing CA, so the company's root is enough for a client.
   await expectAccepted(hosts, { ...app, ca: readFileSync(shared.ca.root, 'utf8') })
-  const post = await gatewayOf(site, readFileSync(shared.ca.root, 'utf8'))
+  const post = await openGateway(site, readFileSync(shared.ca.root, 'utf8'))
   expect(await post('kv/put', { key: btoa('gateway'), value: btoa('works') })).toBe(200)
   expect(await hostOutput('node2', 'etcdctl get gateway --print-value-only')).toBe('works\n')
 })
@@ -94,7 +94,7 @@ test('a signer that fails stops the move before any host changes, and then the m
     { code: 'signer-failed', answered: 'permission denied' },
   ])
   expect(await footprints(hosts)).toEqual(before)
-  const { exitCode, operation, warnings } = await statusOf(site)
+  const { exitCode, operation, warnings } = await readClusterStatus(site)
   expect([exitCode, operation]).toEqual([4, null])
   expect(warnings.map(({ code }) => code)).toContain('signer-differs')
   await moveTo({ ...own.signer(), for: ['server', 'peer', 'client'] })
@@ -105,12 +105,15 @@ test('a signer that fails stops the move before any host changes, and then the m
 test('status and maintain follow the lifetime that the signer has chosen', long, async () => {
   useSigner(own.signer('aged'))
   await expectDone(site.run('rotate-certs'))
-  expect((await statusOf(site)).certificatesDue).toHaveLength(7)
+  // `status` lists the admin certificates of the hosts once for each time of expiry.
+  const { certificatesDue } = await readClusterStatus(site)
+  expect(certificatesDue.filter(({ use }) => use !== 'admin')).toHaveLength(6)
+  expect(certificatesDue).toContainEqual(expect.objectContaining({ use: 'admin' }))
   const served = await servedSerials(hosts)
   useSigner(own.signer())
   const run = await site.run('maintain')
   expect(differing(served, await servedSerials(hosts)), eventText(run)).toHaveLength(6)
-  expect((await statusOf(site)).certificatesDue).toEqual([])
+  expect((await readClusterStatus(site)).certificatesDue).toEqual([])
 })
 
 test('certs issue, certs revoke and change-ip use the signer', long, async () => {
@@ -125,7 +128,7 @@ test('certs issue, certs revoke and change-ip use the signer', long, async () =>
   await setAddresses('node3', [labHost('node3').address, otherAddress('node3')])
   await expectDone(site.run(['change-ip', 'node3', otherAddress('node3'), '--yes', '--no-snapshot']))
   site.edit({ nodes: { ...site.inventory.nodes, node3: { address: otherAddress('node3') } } })
-  expect((await storeOf(site)).leaf('node3', 'peer')?.certificate.ipAddresses).toContain(otherAddress('node3'))
+  expect((await openSiteStore(site)).leaf('node3', 'peer')?.certificate.ipAddresses).toContain(otherAddress('node3'))
 })
 
 test('a restore and recover need no signer, even if the inventory asks for other certificates', long, async () => {
@@ -136,12 +139,12 @@ test('a restore and recover need no signer, even if the inventory asks for other
   const { tls } = site.inventory
   site.edit({ tls: { ...tls, subject: { organization: 'Renamed' }, clients: { ...clients, late: { cn: 'late' } } } })
   await expectDone(site.run(['snapshot restore', '--replace', snapshot, '--yes']))
-  expect(await keysOn('node2')).toContain('kept')
+  expect(await readKeysOn('node2')).toContain('kept')
   onTestFinished(async () => void (await show()))
   const show = await loseHosts(['node2', 'node3'])
   await untilLeaderless('node1')
   await expectDone(site.run(['recover', '--gone', 'node2,node3', '--yes']))
-  expect(await keysOn('node1')).toContain('kept')
+  expect(await readKeysOn('node1')).toContain('kept')
   for (const { ca } of [own, shared]) await expectKeyAbsent(ca, site.folder)
 })
 
@@ -151,15 +154,15 @@ function useSigner(signer: SignerOptions | undefined): void {
 
 /** Runs a CA rotation under a writer, which gets its new files at each pause. */
 async function moveTo(signer: SignerOptions | undefined): Promise<void> {
-  const recorder = await startRecorder(clientsWith(hosts, await tlsOf(site, 'app')))
+  const recorder = await startRecorder(clientsWith(hosts, await loadClientTls(site, 'app')))
   onTestFinished(() => recorder.abandon())
   useSigner(signer)
   for (const more of ['--no-snapshot', '--continue', '--continue']) {
     await expectDone(site.run(['rotate-certs', '--ca', more]))
-    recorder.use(clientsWith(hosts, await tlsOf(site, 'app')))
+    recorder.use(clientsWith(hosts, await loadClientTls(site, 'app')))
   }
   expectUnharmed(await recorder.stop())
-  const status = await statusOf(site)
+  const status = await readClusterStatus(site)
   expect(status.exitCode, JSON.stringify([status.drift, status.warnings, status.operation])).toBe(0)
 }
 

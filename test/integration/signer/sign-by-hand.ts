@@ -6,7 +6,8 @@ import type { CompanyCa } from '../../unit/pki/signer/company-ca.ts'
 
 /** Signs each file in `requests` with OpenSSL, and removes it. The answers get the names and formats of Active Directory's web page. */
 export function signByHand(ca: CompanyCa, folder: string, ...more: string[]): void {
-  const [requests, answers] = [join(folder, 'requests'), join(folder, 'answers')]
+  const requests = join(folder, 'requests')
+  const answers = join(folder, 'answers')
   rmSync(answers, { recursive: true, force: true })
   mkdirSync(answers)
   for (const [index, name] of readdirSync(requests).toReversed().entries()) {

@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { startReleaseServer } from '../../lab/releases/server.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { answerOf, type Answer } from '../../simulation/answer.ts'
 import { lockIsFree } from '../kill/leftovers.ts'
 import { nodesOf } from '../members/members.ts'
@@ -29,13 +30,13 @@ const traces: { scenario: string; members: NodeName[]; options: ClusterOptions; 
     scenario: 'upgrade',
     members: three,
     options: {},
-    trace: `upgrade 3.7.5 @upgrade-member.sh; kill node3; status; upgrade; ${replace}; status; upgrade; status; plan`,
+    trace: `upgrade ${labRelease['3.7']} @upgrade-member.sh; kill node3; status; upgrade; ${replace}; status; upgrade; status; plan`,
   },
   {
     scenario: 'downgrade',
     members: three,
     options: noTls,
-    trace: 'upgrade 3.5.37 @enable-downgrade.sh; wipe node3; status; start; member replace node3; upgrade; status',
+    trace: `upgrade ${labRelease['3.5']} @enable-downgrade.sh; wipe node3; status; start; member replace node3; upgrade; status`,
   },
   {
     scenario: 'member-add',
@@ -69,7 +70,7 @@ const changeOf: Record<string, string> = {
 let server: Awaited<ReturnType<typeof startReleaseServer>>
 
 beforeAll(async () => {
-  await prepareReleases(undefined, ['3.5.37', '3.6.18', '3.7.5'])
+  await prepareReleases(undefined, [labRelease['3.5'], labRelease['3.6'], labRelease['3.7']])
   server = await startReleaseServer()
 }, 600_000)
 

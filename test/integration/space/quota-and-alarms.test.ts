@@ -3,20 +3,22 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { ClusterStatus } from '#features/status/model.ts'
+import { worded } from '../../facts.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { putMegabytes } from '../support/fill-database.ts'
-import { gatewayOf } from '../support/gateway.ts'
+import { openGateway } from '../support/gateway.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { eventsOf, expectDone, stoppedMembers, eventText, problemText } from '../support/run-events.ts'
+import { eventText, eventsOf, expectDone, expectProblem, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const versions = cases(['3.6.18'], ['3.3.25', '3.4.23', '3.5.16', '3.7.5'])
+const versions = cases([usualRelease], [labRelease['3.3'], labRelease['3.4'], '3.5.16', newestRelease])
 
 /** Uses the member's JSON gateway, because etcdctl cannot activate an alarm. */
 async function raise(site: Site, alarm: { memberID: string; alarm: 'CORRUPT' | 'NOSPACE' }): Promise<void> {
-  const post = await gatewayOf(site)
+  const post = await openGateway(site)
   expect(await post('maintenance/alarm', { action: 'ACTIVATE', ...alarm })).toBe(200)
 }
 
@@ -67,7 +69,7 @@ describe.each(versions)('etcd %s', { timeout: 240_000 }, (version) => {
       const run = await site.run(command)
       expect(run.code, eventText(run)).toBe(3)
       expect(stoppedMembers(run)).toEqual([])
-      expect(problemText(run), command[0]).toMatch(/has \d\d MiB, more than the quota of 12 MiB in the inventory/)
+      expectProblem(run, { code: 'quota-too-small', ...worded(/ \d\d MiB.* 12 MiB in the inventory/) })
     }
     expect(await hostOutput('node1', 'etcdctl put still works')).toBe('OK\n')
   })

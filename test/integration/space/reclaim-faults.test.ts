@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { ClusterStatus } from '#features/status/model.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
+import { labRelease, newestRelease } from '../../lab/releases/versions.ts'
 import { expectHealthy, leadership } from '../support/cluster.ts'
 import { cutSessions } from '../support/cut-sessions.ts'
 import { putMegabytes } from '../support/fill-database.ts'
@@ -10,7 +11,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
-import { expectSmall, hosts, reclaim, settings, spaceNow, timeout } from './reclaim.ts'
+import { expectSmall, hosts, reclaim, settings, readSpace, timeout } from './reclaim.ts'
 
 const compacting = { ...settings, 'auto-compaction-retention': '1h' } as const
 let site: Site
@@ -114,7 +115,7 @@ if (!isReleaseRun)
     })
   })
 
-test.for(cases([], ['3.3.25', '3.5.16', '3.7.5']))(
+test.for(cases([], [labRelease['3.3'], '3.5.16', newestRelease]))(
   '%s: a full cluster accepts writes after one command',
   { timeout },
   async (version) => {
@@ -128,7 +129,7 @@ async function expectFullClusterRepaired(): Promise<void> {
   await putMegabytes(50, 'history')
   expect((await onHost('node1', 'etcdctl put is rejected')).stderr).toContain('database space exceeded')
   const members = hosts.map(() => ({ inUseBytes: expect.any(Number) }))
-  expect(await spaceNow(site)).toMatchObject({ outOfSpace: true, compactedBy: 'etcd', members })
+  expect(await readSpace(site)).toMatchObject({ outOfSpace: true, compactedBy: 'etcd', members })
   const status = JSON.parse((await site.run('status')).stdout) as ClusterStatus
   const alarmed = status.members.filter(({ alarms }) => alarms?.some(({ kind }) => kind === 'NOSPACE'))
   expect(alarmed.map(({ health }) => health)).toContain('alarm')

@@ -10,7 +10,7 @@ export const hosts: NodeName[] = ['node1', 'node2', 'node3']
 export const settings = { 'quota-backend-bytes': '32MiB' } as const
 export const timeout = 240_000
 
-export async function spaceNow(site: Site, ...flags: string[]): Promise<SpaceJson> {
+export async function readSpace(site: Site, ...flags: string[]): Promise<SpaceJson> {
   return JSON.parse((await site.run(['space', ...flags])).stdout) as SpaceJson
 }
 
@@ -21,7 +21,7 @@ export async function reclaim(site: Site, code: number, ...flags: string[]): Pro
 }
 
 export async function expectSmall(site: Site): Promise<void> {
-  const { members, silent } = await spaceNow(site)
+  const { members, silent } = await readSpace(site)
   expect(silent).toEqual([])
   for (const { name, sizeBytes } of members) expect(sizeBytes, name).toBeLessThan(9e6)
 }

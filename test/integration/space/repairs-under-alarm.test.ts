@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { SpaceJson } from '#features/space/report.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, onHost, type NodeName } from '../../lab/lab.ts'
+import { labRelease, usualRelease } from '../../lab/releases/versions.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, notesOf, problemText, summaryOf } from '../support/run-events.ts'
@@ -12,7 +13,7 @@ import type { Site } from '../support/site.ts'
 import { cases } from '../support/tier.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
-const versions = cases(['3.6.18'], ['3.4.23'])
+const versions = cases([usualRelease], [labRelease['3.4']])
 const timeout = 240_000
 let site: Site
 

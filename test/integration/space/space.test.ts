@@ -6,12 +6,12 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput } from '../../lab/lab.ts'
-import { clientsOf, leadership } from '../support/cluster.ts'
+import { loadClients, leadership } from '../support/cluster.ts'
 import { putMegabytes } from '../support/fill-database.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
-import { expectSmall, hosts, reclaim, settings, spaceNow, timeout } from './reclaim.ts'
+import { expectSmall, hosts, reclaim, settings, readSpace, timeout } from './reclaim.ts'
 
 let site: Site
 
@@ -29,10 +29,10 @@ describe('a cluster whose history grows', { timeout }, () => {
 
   test('space shows the largest prefixes, and the growth between two backups', async () => {
     const prefixes = [{ prefix: '/registry/pods/', keys: 1, revisions: 16 }]
-    expect(await spaceNow(site, '--keys')).toMatchObject({ compactedBy: 'none', keys: { backup: null, prefixes } })
+    expect(await readSpace(site, '--keys')).toMatchObject({ compactedBy: 'none', keys: { backup: null, prefixes } })
     await hostOutput('node1', 'sed -i "s/^time=.*/time=$(date -u -d -2days +%FT%H-%M-%SZ)/" /var/backups/etcd/*/*.info')
     await expectDone(site.run('backup now --on node1'))
-    const { members, keys } = await spaceNow(site, '--keys')
+    const { members, keys } = await readSpace(site, '--keys')
     expect(keys).toMatchObject({ backup: expect.stringMatching(/node1$/), prefixes })
     expect(members[0]?.growthBytesPerDay).toBeGreaterThan(7e6)
     expect(Date.parse(members[0]?.fullOn ?? '') - Date.now()).toBeLessThan(3 * 86_400_000)
@@ -54,7 +54,7 @@ describe('a cluster whose history grows', { timeout }, () => {
 
   test('no write fails while space is reclaimed, the leader is last, and a second run stops no member', async () => {
     const { leader } = await leadership('node1')
-    const recorder = await startRecorder({ ...(await clientsOf(site)), writers: 3, rate: 0.1 })
+    const recorder = await startRecorder({ ...(await loadClients(site)), writers: 3, rate: 0.1 })
     onTestFinished(() => recorder.abandon())
     const stopped = stoppedMembers(await reclaim(site, 0, '--yes'))
     expectUnharmed(await recorder.stop())
@@ -70,7 +70,7 @@ describe('a cluster whose history grows', { timeout }, () => {
       await putMegabytes(50, `more${round}-$i`)
       await reclaim(site, 0, '--yes')
     }
-    expect(await spaceNow(site)).toMatchObject({
+    expect(await readSpace(site)).toMatchObject({
       outOfSpace: false,
       members: hosts.map(() => ({ quotaBytes: 2 ** 26 })),
     })

@@ -24,7 +24,7 @@ import { loseHost } from '../support/lose-host.ts'
 import { hideHosts, untilLeaderless } from '../support/lost-hosts.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemsOf, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
-import { storeOf, tlsOf } from '../support/store.ts'
+import { openSiteStore, loadClientTls } from '../support/store.ts'
 import { unpackWithAge } from './age.ts'
 import { earlierState } from './earlier-state.ts'
 
@@ -75,13 +75,13 @@ test('up refuses a weak passphrase, stores the state, and then needs neither the
 test('two controllers take turns, and the second one begins with only the inventory', async () => {
   expectCode(await ben.run('up', { env: { [variable]: second } }), 'passphrase-wrong')
   for (const name of ['one', 'spare']) await expectDone(issue(ben, name))
-  await expectDone(runLocal(ana, ['monitoring', '--out', 'prometheus']))
-  expect((await storeOf(ana)).leaf('spare', 'client')).toBeDefined()
+  await expectDone(issue(ana, 'other'))
+  expect((await openSiteStore(ana)).leaf('spare', 'client')).toBeDefined()
   await expectDone(issue(ben, 'two'))
   const up = await ana.run('up')
   expect(up.code, eventText(up)).toBe(0)
   expect(notesOf(up)).toMatch(/^fetched the shared state \d+, stored by \S+ at \S+ \(certs issue\)$/m)
-  await expectAccepted(hosts, await tlsOf(ana, 'two'))
+  await expectAccepted(hosts, await loadClientTls(ana, 'two'))
 })
 
 test('if they collide, the later one is refused, and nothing is lost', async () => {
@@ -96,7 +96,7 @@ test('if they collide, the later one is refused, and nothing is lost', async () 
   }
   await expectDone(ana.run(revoke))
   await expectDone(ana.run('state fetch'))
-  expect((await storeOf(ana)).issued.map(({ name }) => name)).toEqual(
+  expect((await openSiteStore(ana)).issued.map(({ name }) => name)).toEqual(
     expect.arrayContaining(['three', 'both0', 'both1']),
   )
 })
@@ -116,7 +116,7 @@ test('a controller shows the inventory that the other one has applied, and asks 
 })
 
 test('a split network leads to a fork, whose resolution keeps the revocations of both sides', async () => {
-  const clients = [await tlsOf(ana, 'one'), await tlsOf(ana, 'two')]
+  const clients = [await loadClientTls(ana, 'one'), await loadClientTls(ana, 'two')]
   for (const [site, name, away] of [
     [ana, 'one', ['node2', 'node3']],
     [ben, 'two', ['node1']],
@@ -142,13 +142,13 @@ test('neither an old nor a forged copy on a host replaces the state', async () =
   const up = await ben.run('up')
   expect(up.code, eventText(up)).toBe(0)
   expect(warningsOf(up)).toContain('damaged or forged')
-  expect((await storeOf(ben)).leaf('four', 'client')).toBeDefined()
+  expect((await openSiteStore(ben)).leaf('four', 'client')).toBeDefined()
   await expectSameState()
 })
 
 test('the state of an earlier cluster with this name runs no code, and replaces nothing', async () => {
   const marker = join(home, 'ran')
-  const fetch = (host: NodeName) => ['state', 'fetch', `deploy@${labHost(host).address}`, '--key', stateFiles.key]
+  const fetch = (host: NodeName) => ['state', 'fetch', `deploy@${labHost(host).address}`, '--ssh-key', stateFiles.key]
   const plant = async (nodes: NodeName[]): Promise<void> => {
     const code = `process.getBuiltinModule('fs').writeFileSync(${JSON.stringify(marker)}, '')`
     const sealed = await earlierState({ ...ana.inventory, nodes: addressesOf(nodes) }, code, first)
@@ -172,15 +172,15 @@ test('one controller is deleted in the middle of a CA rotation, and the other fi
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')
   ana.remove()
   await expectDone(ben.run(rotate))
-  expect(await storeOf(ben)).toMatchObject({ generation: 2, trusted: [2] })
-  app = await tlsOf(ben, 'app')
+  expect(await openSiteStore(ben)).toMatchObject({ generation: 2, trusted: [2] })
+  app = await loadClientTls(ben, 'app')
   await expectAccepted(hosts, app)
 })
 
 test('a new directory takes over with an address, a key and the passphrase, and changes the passphrase', async () => {
   const key = join(home, 'own-key')
   copyFileSync(stateFiles.key, key)
-  const fetch = ['state', 'fetch', `deploy@${labHost('node1').address}`, '--key', key]
+  const fetch = ['state', 'fetch', `deploy@${labHost('node1').address}`, '--ssh-key', key]
   expectCode(await whileAway(['node2', 'node3'], () => runIn('cem', fetch, first)), 'state-minority')
   expect(readdirSync(join(home, 'cem'))).toEqual([])
   await expectDone(runIn('cem', fetch, first))
@@ -188,7 +188,7 @@ test('a new directory takes over with an address, a key and the passphrase, and 
     readFileSync(ben.file, 'utf8').replace(stateFiles.key, key),
   )
   await expectDone(runIn('cem', ['plan', '--detailed-exitcode'], first))
-  revoked = await tlsOf(ben, 'reports')
+  revoked = await loadClientTls(ben, 'reports')
   await expectDone(runIn('cem', ['certs', 'revoke', 'reports'], first))
   // The stored inventory is ben's, so the new state must have another one.
   appendFileSync(join(home, 'cem/inventory.ts'), '// read by cem\n')
@@ -233,7 +233,7 @@ test('a removed member keeps no state, and recover needs no passphrase', async (
   // The gone host is still recorded, which costs no further command.
   expect(summaryOf(await ben.run('up')).commands).toEqual({ node1: 1 })
   await expectDone(
-    runIn('dana', ['state', 'fetch', `deploy@${labHost('node1').address}`, '--key', stateFiles.key], second),
+    runIn('dana', ['state', 'fetch', `deploy@${labHost('node1').address}`, '--ssh-key', stateFiles.key], second),
   )
   await expectDone(runIn('dana', ['plan', '--detailed-exitcode'], second))
 })
@@ -247,7 +247,7 @@ test('after the loss of all hosts and controllers, one command restores the clus
   const moved = ['--nodes', addresses.join(','), '--gone', hosts.join(',')]
   await expectDone(
     whileAway(hosts, () =>
-      runIn('eva', ['state', 'restore', copies, ...moved, '--key', stateFiles.key, '--yes'], second),
+      runIn('eva', ['state', 'restore', copies, ...moved, '--ssh-key', stateFiles.key, '--yes'], second),
     ),
   )
   await expectAccepted(next, app)

@@ -43,7 +43,7 @@ test(
     const restoreOn = (host: NodeName, ...more: string[]): Promise<Run> => {
       const cwd = join(home, host)
       mkdirSync(cwd, { recursive: true })
-      const moved = ['--nodes', `node1=${labHost(host).address}`, '--gone', 'node1', '--key', stateFiles.key]
+      const moved = ['--nodes', `node1=${labHost(host).address}`, '--gone', 'node1', '--ssh-key', stateFiles.key]
       const own = { ...env, HOME: home, XDG_STATE_HOME: join(home, 'logs'), SSH_AUTH_SOCK: undefined }
       const args = ['state', 'restore', copies, ...moved, ...more, '--yes', '--json']
       return runEtcdDeploy(args, { cwd, env: own, timeoutMs: 150_000 })

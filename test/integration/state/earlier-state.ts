@@ -20,7 +20,15 @@ export async function earlierState(value: Inventory, code: string, passphrase: s
   const source = Buffer.from(`${code}\nexport default ${JSON.stringify(value)}\n`).toString('base64')
   const inventory = { ...stored, main: 'inventory.ts', sources: { 'inventory.ts': source }, value: { ...value } }
   const index = stateText({ ...firstState(cluster), formed: { clusterId: '1', token: 'old', formedAt: stored.at } })
-  const manifest = { ...about, cluster, serial: 1500, parent: null, history, inventory }
+  const manifest = {
+    ...about,
+    cluster,
+    identity: randomBytes(16).toString('hex'),
+    serial: 1500,
+    parent: null,
+    history,
+    inventory,
+  }
   const files = new Map([['pki/1/cluster.json', Buffer.from(index)]])
   return (await sealState(manifest, files, newKey(new Secret(passphrase), 2))).sealed
 }

@@ -7,8 +7,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
-import { newSite, tarballOf, type Site } from '../support/site.ts'
+import { newSite, fetchTarball, type Site } from '../support/site.ts'
 
 // Ana enables TLS, upgrades, and replaces a secret of the backups. Ben keeps the file and the secret of the first day.
 const env = { PASSPHRASE: 'gulf-tidbit-overdue-snare-woven-clamp', KEY: 'old' }
@@ -29,7 +30,11 @@ beforeAll(async () => {
   ben = await newSite({ ...ana.inventory, nodes: ['node1'], from: ana })
   Object.assign(ben.env, env)
   await expectDone(ana.run(['tls enable', '--no-pause', ...agreed]))
-  ana.edit({ tls: { mode: 'mutual' }, version: '3.7.5', binaries: { file: await tarballOf('3.7.5') } })
+  ana.edit({
+    tls: { mode: 'mutual' },
+    version: labRelease['3.7'],
+    binaries: { file: await fetchTarball(labRelease['3.7']) },
+  })
   await expectDone(ana.run(['upgrade', ...agreed]))
   await expectDone(ana.run('up', { env: { KEY: 'new' } }))
 }, 400_000)
@@ -69,7 +74,7 @@ test('on a terminal, up updates the file after one question, and continues', asy
     if (!wasAsked && screen.includes('[y/N]')) child.stdin.write('y\n')
   })
   expect(await once(child, 'exit'), screen).toEqual([0, null])
-  expect(readFileSync(ben.file, 'utf8')).toMatch(/3\.7\.5[^]*mutual/)
+  expect(readFileSync(ben.file, 'utf8')).toMatch(new RegExp(`${labRelease['3.7'].replaceAll('.', '\\.')}[^]*mutual`))
 })
 
 test('the replaced secret of the backups is not installed again', async () => {

@@ -6,7 +6,8 @@ import { labReset } from '../../lab/lab.ts'
 import { eventText, expectDone, problemsOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
-// A new cluster keeps the CA and the certificates of the ended one, so only its ID shows which branch fits the members.
+// A new cluster keeps the CA of the ended one, and `state resolve` merges the certificates and revocations of all
+// branches. So only the cluster's ID shows which branch fits the members.
 const env = { PASSPHRASE: 'gulf-tidbit-overdue-snare-woven-clamp' }
 let ana: Site
 let ben: Site

@@ -9,12 +9,13 @@ import type { TlsOptions } from '#inventory/define.ts'
 import { suggestionsOf } from '../../instruments/check-suggestions.ts'
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
-import { tokenOf } from '../auth/clients.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
+import { fetchToken } from '../auth/clients.ts'
 import { startCfssl, type CfsslService } from '../signer/cfssl-service.ts'
 import { loseHost } from '../support/lose-host.ts'
 import { withOtherHostKey } from '../support/other-host-key.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemsOf } from '../support/run-events.ts'
-import { copyFolder, newSite, tarballOf, type Site } from '../support/site.ts'
+import { copyFolder, newSite, fetchTarball, type Site } from '../support/site.ts'
 
 // Ana changes the cluster. In between, ben and a nightly job run with the directories and secrets of the first day.
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
@@ -51,7 +52,7 @@ beforeAll(async () => {
   for (const name of ['ben', 'nightly'] as const) {
     mkdirSync(join(homes, name, '.ssh'), { recursive: true })
     copyFileSync(stateFiles.knownHosts, join(homes, name, '.ssh/known_hosts'))
-    await expectDone(run(name, ['state', 'fetch', `deploy@${labHost('node1').address}`, '--key', stateFiles.key]))
+    await expectDone(run(name, ['state', 'fetch', `deploy@${labHost('node1').address}`, '--ssh-key', stateFiles.key]))
     copyFolder(join(homes, name), join(homes, `${name}-first-day`))
   }
 }, long.timeout)
@@ -78,7 +79,7 @@ test('a new member is read and renewed with the login of each controller', long,
 
 test('a changed password stays', long, async () => {
   ana.env['DB'] = newPassword
-  await expectDone(asAna('up'))
+  await expectDone(asAna('up', '--yes'))
   client.ended = keepLoggingIn()
   await expectDone(run('ben', ['state', 'fetch', '--update-inventory']))
   expect(inventoryOf('ben')).toContain(labHost('node3').address)
@@ -118,7 +119,7 @@ test('a mistyped passphrase on an outdated controller replaces no state', long, 
 })
 
 test('ben finishes a killed upgrade with the command that status names', long, async () => {
-  ana.edit({ version: '3.7.5', binaries: { file: await tarballOf('3.7.5') } })
+  ana.edit({ version: labRelease['3.7'], binaries: { file: await fetchTarball(labRelease['3.7']) } })
   const killAfter = '"change-end".*"what":"restart'
   const killed = await withAnasKey(() => ana.run(['upgrade', '--yes', '--no-snapshot'], { killAfter }))
   expect(killed.signal, eventText(killed)).toBe('SIGKILL')
@@ -234,7 +235,7 @@ async function renewedSince(before: readonly string[]): Promise<NodeName[]> {
 async function logsIn(password: string): Promise<boolean> {
   const ca = [first, second].map((service) => readFileSync(service.ca.root, 'utf8')).join('')
   for (const host of [...hosts, ...hosts])
-    if ((await tokenOf(host, { ca }, 'db', password).catch(() => undefined)) !== undefined) return true
+    if ((await fetchToken(host, { ca }, 'db', password).catch(() => undefined)) !== undefined) return true
   return false
 }
 

@@ -1,29 +1,63 @@
+import { authorityFor } from '#pki/authorities.ts'
+import type { KeyPair } from '#pki/ca.ts'
 import { bundleOf } from '#pki/certificate.ts'
+import { loadCaKey } from '#pki/files.ts'
+import { makeLeaf } from '#pki/leaf.ts'
 import { openPki } from '#pki/open.ts'
+import { lifetimeMs } from '#pki/reissue.ts'
+import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import type { Clients } from '../../instruments/recorder.ts'
 import { hostOutput, labHost, type NodeName } from '../../lab/lab.ts'
 import type { Site } from './site.ts'
 
-/** Returns endpoints and the admin certificate, as a client uses them. */
-export async function clientsOf(site: Site): Promise<Clients> {
+/** Returns endpoints and a certificate of root, as a client uses them. */
+export async function loadClients(site: Site): Promise<Clients> {
   const endpoints = hostsOf(site).map((name) => ({ name, url: `https://${labHost(name).address}:2379` }))
   const store = await openPki(site.pki, site.inventory.cluster)
   const admin = store?.leaf('admin', 'client')
   if (store === undefined || admin === undefined) throw new Error(`${site.pki} has no admin certificate`)
-  return {
-    endpoints,
-    tls: { ca: bundleOf(store.clientTrust()), cert: admin.certificate.pem, key: admin.key.reveal() },
+  const { certificate, key } = await twinOf(store, admin)
+  return { endpoints, tls: { ca: bundleOf(store.clientTrust()), cert: certificate.pem, key: key.reveal() } }
+}
+
+/**
+ * A client outlives the admin's certificate, which a rotation revokes. So it gets an equal one that `pki/` does not
+ * know, unless the key of the CA is encrypted or elsewhere.
+ */
+async function twinOf(store: PkiStore, admin: StoredLeaf): Promise<KeyPair> {
+  const ca = authorityFor(store.authorities, admin.ca, 'client')
+  const { name, dnsNames, ipAddresses, notBefore } = admin.certificate
+  const { cn, ...subject } = name
+  const days = lifetimeMs(admin.certificate) / 86_400_000
+  if (ca === undefined || ca.isSigner === true || ca.hasNoKey === true || admin.adopted === true) return admin
+  try {
+    const issuer = { certificate: ca.certificate, key: loadCaKey(store.folder, ca) }
+    return await makeLeaf(issuer, {
+      kind: 'client',
+      key: 'ecdsa-p256',
+      cn,
+      subject,
+      dnsNames,
+      ipAddresses,
+      notBefore,
+      days,
+    })
+  } catch {
+    return admin
   }
 }
 
 /** Returns clients that use other addresses for some members. With `undefined` they do not use the member. */
-export async function clientsAt(site: Site, places: Partial<Record<string, string | undefined>>): Promise<Clients> {
-  const clients = await clientsOf(site)
+export async function loadClientsAt(
+  site: Site,
+  addresses: Partial<Record<string, string | undefined>>,
+): Promise<Clients> {
+  const clients = await loadClients(site)
   const endpoints = clients.endpoints
-    .filter(({ name }) => !(name in places) || places[name] !== undefined)
+    .filter(({ name }) => !(name in addresses) || addresses[name] !== undefined)
     .map(({ name, url }) => {
       const { address } = labHost(name as NodeName)
-      return { name, url: url.replace(address, places[name] ?? address) }
+      return { name, url: url.replace(address, addresses[name] ?? address) }
     })
   return { ...clients, endpoints }
 }

@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
-import { lockIsFree, temporaryIn } from '../kill/leftovers.ts'
+import { lockIsFree, listTemporaryFiles } from '../kill/leftovers.ts'
 import { expectHealthy } from './cluster.ts'
 import { summaryOf, eventText } from './run-events.ts'
 import type { Site } from './site.ts'
@@ -17,12 +17,12 @@ export async function expectRepaired(site: Site): Promise<void> {
   expect(summaryOf(third), eventText(third)).toMatchObject({ changed: [], restarted: [] })
   for (const host of hosts) {
     expect(await lockIsFree(host), `the lock of ${host}`).toBe(true)
-    expect(await temporaryOn(host), host).toBe('')
+    expect(await readTemporaryOn(host), host).toBe('')
   }
-  expect(temporaryIn(site.folder)).toEqual([])
+  expect(listTemporaryFiles(site.folder)).toEqual([])
 }
 
 /** Returns incomplete files of interrupted transfers. */
-export function temporaryOn(host: NodeName): Promise<string> {
+export function readTemporaryOn(host: NodeName): Promise<string> {
   return hostOutput(host, "find / /run /var/lib/etcd /opt -xdev -name '*.etcd-deploy.[0-9]*' | sort -u")
 }

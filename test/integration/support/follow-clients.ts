@@ -13,12 +13,12 @@ export function followClients(recorder: Recorder, clientsNow: () => Promise<Clie
     let last = ''
     while (!stopping) {
       // While files are being replaced there may be no valid set.
-      const now = await clientsNow()
+      const current = await clientsNow()
         .then(validated)
         .catch(() => undefined)
-      const seen = JSON.stringify(now ?? last)
-      if (now !== undefined && last !== '' && seen !== last) recorder.use(now)
-      if (now !== undefined) last = seen
+      const seen = JSON.stringify(current ?? last)
+      if (current !== undefined && last !== '' && seen !== last) recorder.use(current)
+      if (current !== undefined) last = seen
       await sleep(100)
     }
   })()

@@ -50,7 +50,7 @@ export async function cfsslCa(
     return split(await mustRun(cfssl, ['gencert', ...options, at(`${name}-csr.json`)]), name)
   }
   const ca = await gencert({ CN: 'My own CA', key: algorithm, names }, 'ca', '-initca')
-  const own = [`-ca=${ca.cert}`, `-ca-key=${ca.key}`, `-config=${at('ca-config.json')}`]
+  const caFlags = [`-ca=${ca.cert}`, `-ca-key=${ca.key}`, `-config=${at('ca-config.json')}`]
   const request = (cn: string, hosts: readonly string[]) => ({
     CN: cn,
     hosts,
@@ -60,9 +60,9 @@ export async function cfsslCa(
   const revoked: string[] = []
   return {
     ...ca,
-    client: async (name) => gencert(request(name, ['']), name, ...own, '-profile=client'),
-    member: async (name, addresses) => gencert(request(name, addresses), name, ...own, '-profile=peer'),
-    server: async (name, addresses) => gencert(request(name, addresses), name, ...own, '-profile=server'),
+    client: async (name) => gencert(request(name, ['']), name, ...caFlags, '-profile=client'),
+    member: async (name, addresses) => gencert(request(name, addresses), name, ...caFlags, '-profile=peer'),
+    server: async (name, addresses) => gencert(request(name, addresses), name, ...caFlags, '-profile=server'),
     async revoke({ cert }) {
       const printed = await mustRun('openssl', ['x509', '-in', cert, '-noout', '-serial'])
       revoked.push(BigInt(`0x${printed.trim().split('=')[1]}`).toString())

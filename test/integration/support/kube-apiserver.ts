@@ -46,7 +46,8 @@ export async function installKubectl(host: NodeName): Promise<void> {
 
 /** Runs Helm on this machine. `folder` gets its kubeconfig and its caches. */
 export async function helm(host: NodeName, folder: string, ...args: string[]): Promise<string> {
-  const [program, kubeconfig] = [await fromConda('kubernetes-helm', helmVersion, 'helm'), join(folder, 'kubeconfig')]
+  const program = await fromConda('kubernetes-helm', helmVersion, 'helm')
+  const kubeconfig = join(folder, 'kubeconfig')
   writeFileSync(kubeconfig, kubeconfigOf(host, { 'insecure-skip-tls-verify': true }), { mode: 0o600 })
   return mustRun(program, ['--kubeconfig', kubeconfig, ...args], { env: { HOME: folder }, timeoutMs: 180_000 })
 }
@@ -79,7 +80,7 @@ export function askApiserver(
   return new Promise((resolve) => {
     const fail = (error: Error): void => resolve({ status: 0, text: error.message })
     request(`https://${labHost(host).address}:6443${path}`, options, (answer) => {
-      text(answer).then((whole) => resolve({ status: answer.statusCode ?? 0, text: whole }), fail)
+      text(answer).then((responseText) => resolve({ status: answer.statusCode ?? 0, text: responseText }), fail)
     })
       .on('error', fail)
       .end(body && JSON.stringify(body))

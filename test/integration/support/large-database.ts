@@ -5,14 +5,14 @@ import { expect } from 'vitest'
 
 import { targetsOf, type Clients } from '../../instruments/recording.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
-import { clientsOf } from './cluster.ts'
+import { loadClients } from './cluster.ts'
 import { ownEtcdctl } from './lost-hosts.ts'
 import type { Site } from './site.ts'
 import { untilHealthy } from './until-healthy.ts'
 
 /** Writes values that do not compress, until a restore goes through one member. Ends early at the quota. */
 export async function makeLarge(site: Site, megabytes = 36): Promise<void> {
-  const targets = targetsOf(await clientsOf(site))
+  const targets = targetsOf(await loadClients(site))
   try {
     for (let index = 0; index < megabytes; index++)
       await targets[0]?.api.put(`large/${index}`, randomBytes(750_000).toString('base64'), 60_000)

@@ -54,8 +54,8 @@ export async function configurePair(etcd: string, dcs: PatroniSettings['dcs'] = 
   for (const name of names) await configurePatroni(instances[name], { name, etcd, dcs: { ...timing, ...dcs } })
 }
 
-export function patronictl(on: Instance, words: string): Promise<string> {
-  return hostOutput(instances[on], patronictlLine(words))
+export function patronictl(instance: Instance, words: string): Promise<string> {
+  return hostOutput(instances[instance], patronictlLine(words))
 }
 
 export async function switchOver(to: Instance): Promise<void> {
@@ -104,12 +104,12 @@ export async function expectNoLoss(): Promise<void> {
   })
 }
 
-export async function sql(on: Instance, statement: string): Promise<string> {
-  return (await hostOutput(instances[on], psql, statement)).trim()
+export async function sql(instance: Instance, statement: string): Promise<string> {
+  return (await hostOutput(instances[instance], psql, statement)).trim()
 }
 
-async function trySql(on: Instance, statement: string): Promise<string> {
-  return (await hostOutput(instances[on], `${psql} 2>/dev/null || :`, statement)).trim()
+async function trySql(instance: Instance, statement: string): Promise<string> {
+  return (await hostOutput(instances[instance], `${psql} 2>/dev/null || :`, statement)).trim()
 }
 
 interface Row {

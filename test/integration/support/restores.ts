@@ -11,13 +11,12 @@ import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startEtcdDeploy } from '../kill/started.ts'
 import { footprints } from './footprint.ts'
 import { ownEtcdctl } from './lost-hosts.ts'
-import { eventText, expectDone, problemText, problemsOf } from './run-events.ts'
+import { expectDone, expectOutcome, problemText, problemsOf, type Outcome } from './run-events.ts'
 import type { Site } from './site.ts'
 
-export async function expectEnd(running: Promise<Run>, code: number, text: RegExp): Promise<Run> {
+export async function expectEnd(running: Promise<Run>, code: number, ...outcomes: Outcome[]): Promise<Run> {
   const run = await running
-  expect(run.code, eventText(run)).toBe(code)
-  expect(eventText(run)).toMatch(text)
+  expectOutcome(run, code, outcomes)
   return run
 }
 
@@ -26,16 +25,16 @@ export async function expectRefused(
   hosts: readonly NodeName[],
   command: () => Promise<Run>,
   code: number,
-  text: RegExp,
+  ...outcomes: Outcome[]
 ): Promise<Run> {
-  const before = await statesOf(hosts)
-  const run = await expectEnd(command(), code, text)
-  expect(await statesOf(hosts)).toEqual(before)
+  const before = await readHostStates(hosts)
+  const run = await expectEnd(command(), code, ...outcomes)
+  expect(await readHostStates(hosts)).toEqual(before)
   return run
 }
 
 /** Leaves out the time of the directory in which a snapshot is prepared. */
-export async function statesOf(hosts: readonly NodeName[]): Promise<string[]> {
+export async function readHostStates(hosts: readonly NodeName[]): Promise<string[]> {
   return (await footprints(hosts)).map((text) => text.replace(/^\/var\/lib\/etcd-deploy\/etcd .*$/m, ''))
 }
 
@@ -102,7 +101,7 @@ export async function putKeys(host: NodeName): Promise<void> {
 }
 
 /** The revision and the number of keys, according to the host's own member. */
-export async function dataOn(host: NodeName): Promise<{ revision: number; keys: number }> {
+export async function readDataOn(host: NodeName): Promise<{ revision: number; keys: number }> {
   const answer = await hostOutput(host, `${ownEtcdctl} get '' --prefix --keys-only --limit 1 -w json`)
   const { header, count = 0 } = JSON.parse(answer) as { header: { revision: number }; count?: number }
   return { revision: header.revision, keys: count }

@@ -2,9 +2,10 @@ import { expect } from 'vitest'
 
 import type { ErrorJson } from '#base/errors.ts'
 import type { RunEvent, RunSummary } from '#engine/events.ts'
+import { type Facts } from '../../facts.ts'
 import type { Run } from '../../instruments/run-cli.ts'
 
-export async function expectDone(running: Promise<Run>): Promise<void> {
+export async function expectDone(running: Promise<Pick<Run, 'code' | 'stdout' | 'stderr'>>): Promise<void> {
   const { code, stdout, stderr } = await running
   expect(code, stdout + stderr).toBe(0)
 }
@@ -26,6 +27,28 @@ export function summaryOf(run: Run): RunSummary {
 export function problemsOf(run: Pick<Run, 'events'>): ErrorJson[] {
   const errors = eventsOf(run, 'error').map(({ error }) => error)
   return errors.flatMap((error) => error.problems ?? [error])
+}
+
+/** Expects that one of the problems that ended the run has all these facts. */
+export function expectProblem(run: Pick<Run, 'events'>, facts: Facts): void {
+  expect(problemsOf(run), problemText(run)).toContainEqual(expect.objectContaining(facts))
+}
+
+export function expectWarning(run: Pick<Run, 'events'>, facts: Facts): void {
+  expect(eventsOf(run, 'warning')).toContainEqual(expect.objectContaining(facts))
+}
+
+/** The facts of an error or a warning, or a pattern for the text of all events, such as a note or an advised command. */
+export type Outcome = Facts | RegExp
+
+export function expectOutcome(run: Run, exitCode: number, outcomes: readonly Outcome[]): void {
+  const text = eventText(run)
+  const reported = [...problemsOf(run), ...eventsOf(run, 'warning')]
+  expect(run.code, text).toBe(exitCode)
+  for (const outcome of outcomes) {
+    if (outcome instanceof RegExp) expect(text).toMatch(outcome)
+    else expect(reported, text).toContainEqual(expect.objectContaining(outcome))
+  }
 }
 
 /** Expects that the run reports the fault, as a warning or as errors that name a next step and are no bugs. */

@@ -1,7 +1,7 @@
 import type { PkiStore } from '#pki/store.ts'
 import { expectDone } from './run-events.ts'
 import type { Site } from './site.ts'
-import { storeOf } from './store.ts'
+import { openSiteStore } from './store.ts'
 
 const dayMs = 86_400_000
 
@@ -23,7 +23,7 @@ async function issueShortLived(store: PkiStore, seconds: number): Promise<number
 
 /** Like `issueShortLived`, and installs them. `up` would replace them by long ones, but this renewal keeps valid ones. */
 export async function installShortLived(site: Site, seconds: number): Promise<number> {
-  const expiryMs = await issueShortLived(await storeOf(site), seconds)
+  const expiryMs = await issueShortLived(await openSiteStore(site), seconds)
   await expectDone(site.run(['rotate-certs', '--if-expiring', '0d']))
   return expiryMs
 }

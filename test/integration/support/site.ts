@@ -7,6 +7,7 @@ import type { Inventory, NodeOptions } from '#inventory/define.ts'
 import { runEtcdDeploy, type Run, type RunOptions } from '../../instruments/run-cli.ts'
 import { labHost, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { prepareReleases } from '../../lab/releases/prepare.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 /** The directory of a controller, with an inventory, `pki/` and run logs. */
 export interface Site {
@@ -33,8 +34,6 @@ export interface SiteOptions extends Partial<Omit<Inventory, 'nodes'>> {
   parent?: string
 }
 
-const testVersion = '3.6.18'
-
 export async function newSite({
   nodes,
   user = 'deploy',
@@ -45,7 +44,7 @@ export async function newSite({
   const folder = mkdtempSync(join(parent, 'etcd-deploy-test-'))
   if (from !== undefined) copyFolder(from.folder, folder)
   const file = join(folder, 'inventory.ts')
-  const version = keys.version ?? testVersion
+  const version = keys.version ?? usualRelease
   const site: Site = {
     folder,
     file,
@@ -64,7 +63,7 @@ export async function newSite({
         timeouts: { start: '60s' },
       },
       ...keys,
-      binaries: keys.binaries ?? { file: await tarballOf(version) },
+      binaries: keys.binaries ?? { file: await fetchTarball(version) },
     },
     run: (command, options) => {
       const [name = '', ...args] = [command].flat()
@@ -98,7 +97,7 @@ export function copyFolder(from: string, to: string): void {
   execFileSync('cp', ['-a', `${from}/.`, to])
 }
 
-export async function tarballOf(version: string): Promise<string> {
+export async function fetchTarball(version: string): Promise<string> {
   const { ready, skipped } = await prepareReleases(undefined, [version])
   if (ready[0] !== undefined) return ready[0].tarball
   throw new Error(skipped[0]?.reason ?? `the lab has no etcd ${version}`)

@@ -19,7 +19,7 @@ export async function throttleDisk(host: NodeName, iops: number, path?: string):
   if (file === undefined) return undefined
   const [limited, free] = file.endsWith('io.max') ? [`wiops=${iops}`, 'wiops=max'] : [iops, 0]
   try {
-    const disk = diskOf(path ?? root)
+    const disk = findDisk(path ?? root)
     writeFileSync(file, `${disk} ${limited}`)
     return () => writeFileSync(file, `${disk} ${free}`)
   } catch {
@@ -28,7 +28,7 @@ export async function throttleDisk(host: NodeName, iops: number, path?: string):
 }
 
 /** Limits apply to whole disks, not to partitions. */
-function diskOf(path: string): string {
+function findDisk(path: string): string {
   const { dev } = statSync(path)
   const device = `/sys/dev/block/${(dev >> 8) & 0xfff}:${(dev & 0xff) | ((dev >> 12) & 0xfff00)}`
   return readFileSync(existsSync(`${device}/partition`) ? `${device}/../dev` : `${device}/dev`, 'utf8').trim()

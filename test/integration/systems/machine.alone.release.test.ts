@@ -4,7 +4,7 @@ import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { startMachine, type Machine } from '../../lab/systems/machine.ts'
-import { clientsOf } from '../support/cluster.ts'
+import { loadClients } from '../support/cluster.ts'
 import { eventText, expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { makeController, timeouts } from './controller.ts'
@@ -48,7 +48,7 @@ test('exec reboots the machine, and clients do not notice', { timeout }, async (
   const bootId = (): Promise<string> => machine.output('cat /proc/sys/kernel/random/boot_id')
   const before = await bootId()
   // The handshakes of clients would take all the time of the emulated processor.
-  const clients = await clientsOf(site)
+  const clients = await loadClients(site)
   const endpoints = clients.endpoints.filter(({ name }) => name !== 'node3')
   const recorder = await startRecorder({ ...clients, endpoints, writers: 1, rate: 0.01 })
   onTestFinished(() => recorder.abandon())

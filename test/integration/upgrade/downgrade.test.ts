@@ -6,9 +6,10 @@ import type { Inventory } from '#inventory/define.ts'
 import { explicitProtections } from '../../explicit-protections.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
+import { labRelease, newestRelease, secondNewestRelease } from '../../lab/releases/versions.ts'
 import { leadership } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { changeRelease, statusOn, versionOn } from '../support/releases.ts'
+import { changeRelease, readStatusOn, readVersionOn } from '../support/releases.ts'
 import { eventsOf, eventText, expectDone, notesOf, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
@@ -47,14 +48,14 @@ function environmentOn(host: NodeName): Promise<string> {
 
 if (!isReleaseRun)
   test('a serving cluster goes from 3.7 to 3.6 and at once to 3.5', long, async () => {
-    await begunWith('3.7.5')
+    await begunWith(labRelease['3.7'])
     expect(await refusalOf('3.5.30')).toMatch(/^exit 3: [^]*first downgrade to a release of 3\.6/)
     site.edit({ settings: { 'feature-gates': { PriorityRequest: true } } })
-    expect(await refusalOf('3.6.18')).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
-    site.edit({ settings: explicitProtections('3.7.5'), version: '3.6.18' })
+    expect(await refusalOf(labRelease['3.6'])).toMatch(/^exit 2: [^]*has no feature gate PriorityRequest/)
+    site.edit({ settings: explicitProtections(labRelease['3.7']), version: labRelease['3.6'] })
     expect(await refusalOf()).toMatch(/^exit 3: [^]*if the inventory is outdated/)
-    site.edit({ version: '3.7.5' })
-    for (const release of ['3.6.18', '3.5.30']) {
+    site.edit({ version: labRelease['3.7'] })
+    for (const release of [labRelease['3.6'], '3.5.30']) {
       const { leader } = await leadership('node1')
       const run = await changeRelease(site, release, load)
       expect(notesOf(run)).toContain('snapshot saved')
@@ -67,15 +68,15 @@ if (!isReleaseRun)
   })
 
 test('the newest backup can be restored right after a downgrade', long, async () => {
-  await begunWith('3.7.5', ['node1'], { backup: { every: '6h' } })
+  await begunWith(newestRelease, ['node1'], { backup: { every: '6h' } })
   await hostOutput('node1', 'etcdctl put kept yes')
   await expectDone(site.run(['backup', 'now']))
-  await expectDone(site.run(['upgrade', '3.6.18', '--yes', '--allow-downtime']))
+  await expectDone(site.run(['upgrade', secondNewestRelease, '--yes', '--allow-downtime']))
   await expectDone(site.run(['snapshot', 'restore', '--replace', '--latest', '--yes']))
   expect(await hostOutput('node1', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 })
 
-const cancelled = cases([{ from: '3.6.18', to: '3.5.30' }], [{ from: '3.7.5', to: '3.6.18' }])
+const cancelled = cases([{ from: labRelease['3.6'], to: '3.5.30' }], [{ from: newestRelease, to: secondNewestRelease }])
 
 for (const { from, to } of cancelled)
   test(`a downgrade from ${from} that fails at the last member is cancelled`, long, async () => {
@@ -90,21 +91,24 @@ for (const { from, to } of cancelled)
     const failed = await site.run(['upgrade', to, '--yes'], { timeoutMs: 300_000 })
     expect(failed.code, eventText(failed)).toBe(1)
     expect(problemText(failed)).toContain(`to roll back all members: etcd-deploy upgrade ${from}`)
-    for (const host of hosts) expect(await versionOn(host), host).toBe(host === leader ? from : to)
+    for (const host of hosts) expect(await readVersionOn(host), host).toBe(host === leader ? from : to)
     expect(await refusalOf('--abort')).toMatch(/^exit 3: [^]*or roll back/)
 
     await changeRelease(site, from, load)
     for (const host of hosts) {
-      expect(await statusOn(host)).toContain('"downgradeInfo":{}')
+      expect(await readStatusOn(host)).toContain('"downgradeInfo":{}')
       const stored = `"storageVersion":"${from.slice(0, 3)}.0"`
-      await vi.waitFor(async () => expect(await statusOn(host)).toContain(stored), { timeout: 30_000, interval: 500 })
+      await vi.waitFor(async () => expect(await readStatusOn(host)).toContain(stored), {
+        timeout: 30_000,
+        interval: 500,
+      })
       expect(await environmentOn(host)).toMatch(/FEATURE_GATES=.*InitialCorruptCheck=true/)
     }
   })
 
 if (!isReleaseRun)
   test('3.4 is left only without auth, and the refusal to return names a snapshot that restores it', long, async () => {
-    await begunWith('3.4.23', ['node1'])
+    await begunWith(labRelease['3.4'], ['node1'])
     await hostOutput('node1', 'etcdctl put written before')
     await hostOutput(
       'node1',
@@ -116,11 +120,11 @@ if (!isReleaseRun)
     expect(upgraded.code, eventText(upgraded)).toBe(0)
     const [, file = 'no snapshot'] = /snapshot saved: (\S+)/.exec(notesOf(upgraded)) ?? []
     await hostOutput('node1', 'etcdctl put written after')
-    const refusal = await refusalOf('3.4.23')
+    const refusal = await refusalOf(labRelease['3.4'])
     expect(refusal).toMatch(/^exit 3: /)
     expect(refusal).toContain(`etcd-deploy snapshot restore --replace ${file}`)
-    site.edit({ version: '3.4.23' })
+    site.edit({ version: labRelease['3.4'] })
     await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
-    expect(await versionOn('node1')).toBe('3.4.23')
+    expect(await readVersionOn('node1')).toBe(labRelease['3.4'])
     expect(await hostOutput('node1', 'etcdctl get written --print-value-only')).toBe('before\n')
   })

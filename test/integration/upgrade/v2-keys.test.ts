@@ -7,8 +7,9 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { oneRelease } from '../../lab/releases/prepare.ts'
 import { startReleaseServer, type ReleaseServer } from '../../lab/releases/server.ts'
+import { labRelease } from '../../lab/releases/versions.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { versionOn } from '../support/releases.ts'
+import { readVersionOn } from '../support/releases.ts'
 import { eventText, problemText, stoppedMembers } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 
@@ -33,10 +34,10 @@ const change = (code: number, command: string): Promise<Run> => run(code, comman
 
 describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () => {
   beforeAll(async () => {
-    await oneRelease('3.5.37')
+    await oneRelease(labRelease['3.5'])
     server = await startReleaseServer()
     site = await newCluster(hosts, {
-      version: '3.3.25',
+      version: labRelease['3.3'],
       backup: { every: '6h' },
       binaries: { mirror: server.mirror },
     })
@@ -70,17 +71,17 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
   })
 
   test('the upgrade to 3.4 keeps the API on', async () => {
-    expect((await change(0, 'upgrade 3.4.23')).stdout).toContain('enable-v2')
+    expect((await change(0, `upgrade ${labRelease['3.4']}`)).stdout).toContain('enable-v2')
     expect(readFileSync(site.file, 'utf8')).toMatch(/enable-v2.: true/)
     expect(await v2('get /flag')).toBe('value\n')
   })
 
   test('keys that are only in the log refuse the upgrade to 3.6, and the advice works', async () => {
-    await change(0, 'upgrade 3.5.37')
-    expect(problemText(await change(2, 'upgrade 3.6.18'))).toContain('enable-v2')
+    await change(0, `upgrade ${labRelease['3.5']}`)
+    expect(problemText(await change(2, `upgrade ${labRelease['3.6']}`))).toContain('enable-v2')
     await withV2(false)
     expect((await run(0, 'status')).stdout).toContain(sentence)
-    const refused = await change(3, 'upgrade 3.6.18')
+    const refused = await change(3, `upgrade ${labRelease['3.6']}`)
     expect(stoppedMembers(refused)).toEqual([])
     expect(problemText(refused)).toContain("set 'enable-v2': true")
   })
@@ -91,19 +92,20 @@ describe('a cluster of 3.3 with keys of the v2 API', { timeout: 300_000 }, () =>
     // etcd rejects this request, but its log has it like a deletion.
     await v2('rm /coreos.com || :')
     await withV2(false)
-    const refused = problemText(await change(3, 'upgrade 3.6.18'))
-    expect(refused).toMatch(/etcd-deploy upgrade 3\.5\.37[^]*set 'enable-v2': true/)
-    expect(await versionOn('node1')).toBe('3.5.37')
-    await change(0, 'upgrade 3.5.37')
+    const refused = problemText(await change(3, `upgrade ${labRelease['3.6']}`))
+    const release = labRelease['3.5'].replaceAll('.', '\\.')
+    expect(refused).toMatch(new RegExp(`etcd-deploy upgrade ${release}[^]*set 'enable-v2': true`))
+    expect(await readVersionOn('node1')).toBe(labRelease['3.5'])
+    await change(0, `upgrade ${labRelease['3.5']}`)
     await withV2(true)
     await v2('rm --recursive /coreos.com')
     await withV2(false)
-    await change(0, 'upgrade 3.6.18')
-    expect(await versionOn('node1')).toBe('3.6.18')
+    await change(0, `upgrade ${labRelease['3.6']}`)
+    expect(await readVersionOn('node1')).toBe(labRelease['3.6'])
   })
 })
 
 async function withV2(isOn: boolean): Promise<void> {
-  site.edit({ version: '3.5.37', settings: isOn ? { 'enable-v2': true } : {} })
+  site.edit({ version: labRelease['3.5'], settings: isOn ? { 'enable-v2': true } : {} })
   await change(0, 'up')
 }

@@ -44,8 +44,8 @@ export async function prepareReleases(say: Say = () => {}, only?: readonly strin
 /** Returns the releases in the cache, the oldest first, for tests that must not download any. */
 export function cachedReleases(): Release[] {
   return wantedReleases.flatMap(({ version }) => {
-    const found = sources.map(({ name }) => cachedRelease(version, name)).find((release) => release !== undefined)
-    return found ?? []
+    const cached = sources.map(({ name }) => cachedRelease(version, name)).find((release) => release !== undefined)
+    return cached ?? []
   })
 }
 
@@ -57,7 +57,7 @@ export async function oneRelease(version: string, say: Say = () => {}): Promise<
 }
 
 /** Returns the newest available release, and prepares no other. */
-export async function newestRelease(say: Say = () => {}): Promise<Release> {
+export async function newestAvailableRelease(say: Say = () => {}): Promise<Release> {
   const reasons: string[] = []
   for (const wanted of wantedReleases.toReversed()) {
     const result = await prepare(wanted, say)
@@ -128,12 +128,12 @@ function cachedRelease(version: string, source: string): Release | undefined {
 
 /** Renames the complete directory into its place, so that the cache has no incomplete release after a kill or during a parallel run. */
 async function publish(version: string, source: string, folder: string): Promise<void> {
-  const whole = join(folder, 'whole')
-  await mkdir(whole)
-  for (const name of [tarballName(version), 'SHA256SUMS']) await copyFile(join(folder, name), join(whole, name))
-  await writeFile(join(whole, `from-${source}`), '')
-  const place = join(folders.releases, `v${version}`)
-  await rename(whole, place).catch((error: NodeJS.ErrnoException) => {
+  const staging = join(folder, 'whole')
+  await mkdir(staging)
+  for (const name of [tarballName(version), 'SHA256SUMS']) await copyFile(join(folder, name), join(staging, name))
+  await writeFile(join(staging, `from-${source}`), '')
+  const destination = join(folders.releases, `v${version}`)
+  await rename(staging, destination).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOTEMPTY' && error.code !== 'EEXIST') throw error
   })
 }

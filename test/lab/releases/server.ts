@@ -36,18 +36,18 @@ export async function startReleaseServer(port = 0): Promise<ReleaseServer> {
 
 async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const path = new URL(request.url ?? '/', 'http://localhost').pathname
-  const found = /^\/v[\d.]+\/(etcd-v[\w.-]+\.tar\.gz|SHA256SUMS)$/.test(path) ? await fileAt(path) : undefined
-  if (found === undefined) {
+  const download = /^\/v[\d.]+\/(etcd-v[\w.-]+\.tar\.gz|SHA256SUMS)$/.test(path) ? await fileAt(path) : undefined
+  if (download === undefined) {
     response.writeHead(404).end(`${path} is not here\n`)
     return
   }
-  response.writeHead(200, { 'content-length': found.size, 'content-type': 'application/octet-stream' })
+  response.writeHead(200, { 'content-length': download.size, 'content-type': 'application/octet-stream' })
   if (request.method === 'HEAD') response.end()
-  else createReadStream(found.file).pipe(response)
+  else createReadStream(download.file).pipe(response)
 }
 
 async function fileAt(path: string): Promise<{ file: string; size: number } | undefined> {
   const file = join(folders.releases, path)
-  const found = await stat(file).catch(() => undefined)
-  return found?.isFile() ? { file, size: found.size } : undefined
+  const stats = await stat(file).catch(() => undefined)
+  return stats?.isFile() ? { file, size: stats.size } : undefined
 }

@@ -13,12 +13,12 @@ export async function unpackedPackages(
   name: string,
   packages: readonly string[],
 ): Promise<{ folder: string } | { reason: string }> {
-  const place = join(cache, name)
-  if (existsSync(place)) return { folder: place }
+  const directory = join(cache, name)
+  if (existsSync(directory)) return { folder: directory }
   const missing = debianMissing()
   if (missing !== undefined) return { reason: missing }
   try {
-    return { folder: await cachedFolder(place, (scratch) => unpack(scratch, packages)) }
+    return { folder: await cachedFolder(directory, (scratch) => unpack(scratch, packages)) }
   } catch (error) {
     return { reason: error instanceof Error ? error.message : String(error) }
   }

@@ -119,7 +119,11 @@ export const certificateMoves: readonly Move[] = [
   {
     name: 'set up monitoring',
     commands: { monitoring: 4 },
-    play: (turn) => turn.reach(['monitoring', '--out', 'monitoring'], { isSilent: true }),
+    async play(turn) {
+      // The walk changes client ports, so it names a port that none of them takes.
+      await turn.reach(['up'], { edit: (inventory) => Object.assign(inventory, { metricsPort: 9381 }) })
+      await turn.reach(['monitoring', '--out', 'monitoring'], { isSilent: true })
+    },
   },
 ]
 

@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 
 import { servedRevision, snapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
-import { contentsOf, deleteKeys, fillKeys } from '../../integration/keys/client.ts'
+import { readContents, deleteKeys, fillKeys } from '../../integration/keys/client.ts'
 import { hideHosts, untilLeaderless } from '../../integration/support/lost-hosts.ts'
 import { notesOf } from '../../integration/support/run-events.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
@@ -32,13 +32,14 @@ export const dataMoves: readonly Move[] = [
     name: 'undo a deletion',
     commands: { 'keys restore': 4 },
     async play(turn) {
-      const [{ clients }, prefix] = [turn.world, `/undone/${turn.number}/`]
+      const { clients } = turn.world
+      const prefix = `/undone/${turn.number}/`
       const revision = await clients.withKv((kv) => fillKeys(kv, prefix, 200))
-      const before = await clients.withKv((kv) => contentsOf(kv, prefix))
+      const before = await clients.withKv((kv) => readContents(kv, prefix))
       await clients.withKv((kv) => deleteKeys(kv, prefix))
       await turn.reach(['keys', 'restore', prefix, '--revision', String(revision)])
       // A fault hits only the picked member.
-      const after = await clients.withKv((kv) => contentsOf(kv, prefix), turn.step.pick + 1)
+      const after = await clients.withKv((kv) => readContents(kv, prefix), turn.step.pick + 1)
       failIfAny([!isDeepStrictEqual(before, after) && `the keys of ${prefix} are not back`])
     },
   },

@@ -6,11 +6,12 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
-import { decodeText, encodeLike } from '#base/text-file.ts'
+import { decodeText } from '#base/text-file.ts'
 import { readIdentities } from '#host/auth/identity.ts'
 import { hostKeyCheck } from '#host/known-hosts/host-key.ts'
 import { readForeignCa } from '#pki/foreign/read-ca.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { ecdsa, ed25519, keyBytes, line } from '../../unit/host/known-hosts/host-keys.ts'
 import { sshTarget } from '../../unit/host/target.ts'
 import { caExtensions, opensslCa } from '../../unit/pki/foreign-material.ts'
@@ -20,7 +21,6 @@ const encodings: Record<string, (text: string) => Buffer> = {
   'UTF-8 with a byte-order mark': (text) => Buffer.from(`\uFEFF${text}`),
   'UTF-16, as Notepad and PowerShell save it': (text) => Buffer.from(`\uFEFF${text}`, 'utf16le'),
   'UTF-16, most significant byte first': (text) => Buffer.from(`\uFEFF${text}`, 'utf16le').swap16(),
-  'UTF-16 without a byte-order mark': (text) => Buffer.from(text, 'utf16le'),
 }
 const ca = opensslCa(...caExtensions)
 const folder = mkdtempSync(join(tmpdir(), 'text-file-'))
@@ -32,11 +32,8 @@ function saved(name: string, bytes: Buffer | string): string {
 describe.each(Object.entries(encodings))('a file in %s', (_, encode) => {
   const text = 'first\r\nMüller 🔒\n'
 
-  test('can be read, and an edit keeps its encoding', () => {
-    const bytes = encode(text)
-    expect(decodeText(bytes, 'file')).toBe(text)
-    expect(encodeLike(bytes, `${text}more`)).toEqual(encode(`${text}more`))
-    expect(Buffer.concat([bytes, encodeLike(bytes, 'more', 'appended')])).toEqual(encode(`${text}more`))
+  test('can be read', () => {
+    expect(decodeText(encode(text), 'file')).toBe(text)
   })
 
   test('can be an inventory, with the files that it imports', () => {
@@ -44,7 +41,7 @@ describe.each(Object.entries(encodings))('a file in %s', (_, encode) => {
     const inventory = saved(
       'inventory.ts',
       encode(`import { organization } from './site.ts'
-export default { cluster: organization, version: '3.6.18', nodes: {} }\n`),
+export default { cluster: organization, version: '${usualRelease}', nodes: {} }\n`),
     )
     // Node loads these files, but vitest would load them in its own way
     const script = `const { readInventory } = await import(${JSON.stringify(new URL('../../../src/inventory/load.ts', import.meta.url).href)})
@@ -75,7 +72,18 @@ export default { cluster: organization, version: '3.6.18', nodes: {} }\n`),
 
 test.each([
   ['windows-1252', Buffer.from('first\r\nM\xfcller\r\n', 'latin1'), 'inventory.ts:2 is not valid UTF-8'],
-  ['half a character of UTF-16', Buffer.from('\uFEFFa\n\n\uD83D', 'utf16le'), 'inventory.ts:3 is not valid UTF-16LE'],
+  ['half a character of UTF-16', Buffer.from('\uFEFFa\n\n\uD83D', 'utf16le'), 'inventory.ts:3 is not valid'],
+  ['UTF-16 without a byte-order mark', Buffer.from('secret', 'utf16le'), 'inventory.ts:1 is not valid'],
 ])('text in %s is refused with its line', (_, bytes, message) => {
   expect(() => decodeText(bytes, 'inventory.ts')).toThrow(message)
+})
+
+test('valid UTF-8 may contain the replacement character', () => {
+  expect(decodeText(Buffer.from('// M\uFFFDller'), 'inventory.ts')).toBe('// M\uFFFDller')
+})
+
+test('known_hosts in UTF-16 without a byte-order mark is refused, so that a changed key does not pass for a new one', async () => {
+  const file = saved('known_hosts', Buffer.from(line('10.0.0.1', ed25519), 'utf16le'))
+  const check = hostKeyCheck('node1', { host: '10.0.0.1', port: 22, knownHosts: [file] }, async () => true)
+  await expect(check).rejects.toMatchObject({ exitCode: 2, message: expect.stringContaining(file) })
 })

@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers'
 
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import type { KeyPair } from '#pki/ca.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
@@ -38,7 +38,7 @@ async function mirror(address = '127.0.0.1', { certificate, key } = leaf): Promi
   ).listen(0, address)
   await once(server, 'listening')
   onTestFinished(() => void server.close())
-  return `https://${placeText(server.address() as AddressInfo)}/SHA256SUMS`
+  return `https://${socketAddressText(server.address() as AddressInfo)}/SHA256SUMS`
 }
 
 /** Downloads in a new process with these variables, because Node.js reads them only at its start. */

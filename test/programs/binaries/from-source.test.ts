@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 
 import { cachedBinaries, getBinaries, type BinaryRequest } from '#binaries/get.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { failure } from '../../unit/binaries/failure.ts'
 import { amd64, arm64, elf, temporaryFolder } from '../../unit/binaries/fakes.ts'
 
@@ -20,7 +21,7 @@ async function withGo(script?: string) {
   const { signal } = new AbortController()
   return {
     source: { kind: 'source' },
-    version: '3.6.18',
+    version: usualRelease,
     arch: 'amd64',
     signal,
     cacheDir: join(folder, 'cache'),
@@ -36,7 +37,7 @@ test('each architecture has its own build in the cache', async () => {
 })
 
 test.each([
-  [undefined, { message: 'etcd 3.6.18 cannot be built for amd64: the controller has no Go' }],
+  [undefined, { message: `etcd ${usualRelease} cannot be built for amd64: the controller has no Go` }],
   ['echo off', { tried: 'go env GOSUMDB', exitCode: 2 }],
   [
     '[ "$1" != get ] || { echo "go: downloading x"; echo "checksum mismatch"; exit 1; } >&2',

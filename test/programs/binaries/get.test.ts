@@ -8,7 +8,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 import { describe, expect, test } from 'vitest'
 
 import type { BinaryFiles } from '#binaries/cache.ts'
-import { getBinaries, type Binaries } from '#binaries/get.ts'
+import { getBinaries, type AvailableBinaries } from '#binaries/get.ts'
 import type { BinarySource } from '#inventory/model.ts'
 import { failure } from '../../unit/binaries/failure.ts'
 import {
@@ -48,7 +48,7 @@ async function get(
   return filesOf(binaries)
 }
 
-function filesOf(binaries: Binaries) {
+function filesOf(binaries: AvailableBinaries) {
   if (binaries.kind !== 'files') throw new Error('no files')
   return binaries.files
 }

@@ -12,13 +12,14 @@ import { getBinaries } from '#binaries/get.ts'
 import type { KeyPair } from '#pki/ca.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { failure } from '../../unit/binaries/failure.ts'
 import { amd64, elf, release, sha256, temporaryFolder } from '../../unit/binaries/fakes.ts'
 import { leafRequest, sampleCa } from '../../unit/pki/samples.ts'
 
 // GitHub answers over HTTP/2, and redirects each file of a release to a signed URL at another origin.
 
-const version = '3.6.18'
+const version = usualRelease
 const file = `etcd-v${version}-linux-amd64.tar.gz`
 const signature = '?sig=a%2Bb%3D&expires=1'
 // The tarball must exceed the window of HTTP/2's flow control, as a real one does.

@@ -9,6 +9,7 @@ import type { JsonOutput } from '#cli/json-output.ts'
 import { connectAll } from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { jsonSchemas } from '../../../packaging/json-schemas.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { FakeCluster } from '../../unit/cli/fake-cluster.ts'
 import { inventoryFile, localHost, toldBy } from '../../unit/cli/local-hosts.ts'
 import { databaseFile, keyValue, revisionKey, sealed } from '../../unit/etcd/bbolt-file.ts'
@@ -89,7 +90,7 @@ test('the output of certs list matches its schema', async () => {
 })
 
 test('the output of init matches its schema', async () => {
-  const nodes = ['--cluster', 'prod', '--etcd', '3.6.18', '--nodes', '10.0.0.1 10.0.0.2 10.0.0.3', '--no-try']
+  const nodes = ['--cluster', 'prod', '--etcd', usualRelease, '--nodes', '10.0.0.1 10.0.0.2 10.0.0.3', '--no-try']
   expect(await printedTypes('init', ['init', join(directory, 'inventory.ts'), ...nodes])).toEqual(['init'])
 })
 

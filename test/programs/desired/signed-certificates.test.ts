@@ -2,7 +2,8 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 
-import { ClusterPki, type PkiOptions } from '#desired/cluster-pki.ts'
+import { ClusterPki } from '#desired/cluster-pki.ts'
+import type { ClusterPkiOptions } from '#desired/due-certificates.ts'
 import { admittedAsClients, gatewayVariables } from '#desired/signed-certificates.ts'
 import { inLastThird } from '#features/certificates/rotate/expiring.ts'
 import { requestExpiring } from '#features/certificates/signer/due-requests.ts'
@@ -30,14 +31,14 @@ function withSigner(signer: Signer | undefined, dir = join(temporaryFolder(), 'p
   return { ...one, pki: { dir, ...(signer && { signer }) } }
 }
 
-function pkiOf(of: Cluster, options: Partial<PkiOptions> = {}): ClusterPki {
+function pkiOf(of: Cluster, options: Partial<ClusterPkiOptions> = {}): ClusterPki {
   return new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, ...options })
 }
 
-async function dueIn(of: Cluster, options?: Partial<PkiOptions>): Promise<string[]> {
+async function dueIn(of: Cluster, options?: Partial<ClusterPkiOptions>): Promise<string[]> {
   const pki = pkiOf(of, options)
   const store = await pki.open()
-  return store === undefined ? [] : pki.due(store, observed).map(({ name, kind }) => `${name} ${kind}`)
+  return store === undefined ? [] : pki.certificates.due(store, observed).map(({ name, kind }) => `${name} ${kind}`)
 }
 
 test('what a signer adds to a certificate makes none due, and a recovery asks only for what members lack', async () => {
@@ -60,7 +61,12 @@ test('up accepts that a signer gives less than it is asked, and renews in the la
   expect(await dueIn(of, { renewsOld: true })).toEqual([])
   onTestFinished(() => void vi.useRealTimers())
   vi.setSystemTime(Date.now() + 250 * 86_400_000)
-  expect(await dueIn(of, { renewsOld: true })).toEqual(['node1 server', 'node1 peer', 'admin client'])
+  expect(await dueIn(of, { renewsOld: true })).toEqual([
+    'node1 server',
+    'node1 peer',
+    'admin client',
+    'admin@node1 client',
+  ])
 })
 
 test('a CA that has signed nothing follows the inventory, and one that has is only reported', async () => {
@@ -130,7 +136,7 @@ test('maintain renews our own certificates without waiting for a person, and req
   vi.setSystemTime(start + 300 * 86_400_000)
   await requestExpiring(of, await open(), observed, inLastThird)
   vi.setSystemTime(start + 310 * 86_400_000)
-  expect(await dueIn(of, { renewal: inLastThird })).toEqual(['node1 peer', 'admin client'])
+  expect(await dueIn(of, { renewal: inLastThird })).toEqual(['node1 peer', 'admin client', 'admin@node1 client'])
   await expect(requestExpiring(of, await open(), observed, inLastThird)).rejects.toMatchObject(paused)
   await answer('730')
   expect(await dueIn(of, { renewal: inLastThird })).toContain('node1 server')

@@ -7,6 +7,7 @@ import { commandLines } from '../../docs/command-lines.ts'
 import { blocksOf, inlineCode, pages, type Placed } from '../../docs/pages.ts'
 import { commandNames, misuse } from '../../docs/parse-call.ts'
 import { shellCalls } from '../../docs/shell-calls.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 const names = commandNames()
 const firstWords = new Set(names.map((name) => name.split(' ')[0]))
@@ -53,7 +54,7 @@ test.each(pages)('%s: all mentioned commands and options exist', async (page) =>
 
 test('the guide for a mirror downloads the same files as etcd-deploy', () => {
   const fetched = commandLines('docs/air-gapped.md').flatMap(({ text }) => /^curl -LO (.*)$/.exec(text)?.[1] ?? [])
-  expect(fetched).toEqual(Object.values(releaseUrls({ kind: 'official' }, { version: '3.6.18', arch: 'amd64' })))
+  expect(fetched).toEqual(Object.values(releaseUrls({ kind: 'official' }, { version: usualRelease, arch: 'amd64' })))
 })
 
 /** `whole` is true for a complete command that begins with `etcd-deploy`. */

@@ -21,6 +21,7 @@ import type { RunEvent } from '#engine/events.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { InventoryEdit } from '#inventory/source/edit.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 let folder: string
 let file: string
@@ -42,7 +43,7 @@ beforeEach(() => {
 const source = `// node2 is 10.0.0.2:2379, and was 10.0.0.22
 export default {
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   nodes: {
     node1: { address: '10.0.0.1', ssh: { jump: 'me@10.0.0.2:22' } },
     node2: { address: '10.0.0.2' },
@@ -90,7 +91,7 @@ test('an edit is shown as a diff, confirmed and written, and lines that still ha
 })
 
 test('an old value in a comment is reported, but not if another endpoint still uses it', async () => {
-  const text = `// 10.0.0.2\nexport default { cluster: 'a', version: '3.6.18', nodes: { a: { address: '10.0.0.2' } } }\n`
+  const text = `// 10.0.0.2\nexport default { cluster: 'a', version: '${usualRelease}', nodes: { a: { address: '10.0.0.2' } } }\n`
   const [address, peer] = [
     { path: ['nodes', 'a', 'address'], from: '10.0.0.2', to: '10.0.0.9' },
     { path: ['nodes', 'a', 'peer', 'address'], to: '10.0.0.2' },

@@ -10,7 +10,7 @@ import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 
 import type { FilePut } from '#host/host.ts'
 import { runBlocks } from '#host/shell/run.ts'
-import type { Shell } from '#host/shell/shell.ts'
+import type { RootShell } from '#host/shell/shell.ts'
 import { stopClock } from '../../clock.ts'
 import { interpreters, localShell, runOptions } from '../../unit/host/local-shell.ts'
 import { recordingSudo } from '../../unit/host/recording-sudo.ts'
@@ -184,7 +184,7 @@ describe.skipIf(process.platform !== 'linux').each(logins)('install_files under 
 
   it('has no deadline while the upload makes progress', async () => {
     stopClock()
-    const slow: Shell = {
+    const slow: RootShell = {
       ...shell,
       async launch(...given) {
         const process = await shell.launch(...given)

@@ -8,14 +8,14 @@ import { expect, it } from 'vitest'
 
 import type { DeployError } from '#base/errors.ts'
 import { shellHost } from '#host/shell-host.ts'
-import { hangingSudo, type Attempt } from '#host/shell/failures.ts'
+import { hangingSudo, type CommandAttempt } from '#host/shell/failures.ts'
 import type { Ending, Process } from '#host/shell/process.ts'
 import { sudoRefusal } from '#host/shell/sudo/refusal.ts'
 import { localShell, runOptions } from '../../unit/host/local-shell.ts'
 import { sshTarget } from '../../unit/host/target.ts'
 
 /** Why a host refuses a command, if its sudo fails like this, and prints `answer` when it is asked for the cause. */
-function failure(launching: (attempt: Attempt) => DeployError, answer: string): Promise<unknown> {
+function failure(launching: (attempt: CommandAttempt) => DeployError, answer: string): Promise<unknown> {
   const open = async (): Promise<Process> => {
     const { stdin, stdout, stderr } = spawn('printf', ['%s', answer])
     const ended = once(stdout, 'close').then((): Ending => ({ kind: 'exit', code: 0 }))
@@ -37,7 +37,7 @@ function failure(launching: (attempt: Attempt) => DeployError, answer: string): 
 }
 
 it('a host whose sudo hangs is asked whether it knows its own name', async () => {
-  const hangs = (attempt: Attempt) => hangingSudo(attempt, 15_000, '')
+  const hangs = (attempt: CommandAttempt) => hangingSudo(attempt, 15_000, '')
   expect(await failure(hangs, 'db.lan\n')).toMatchObject({
     message: expect.stringMatching(/^sudo cannot resolve db.lan/),
     next: [expect.stringContaining('add db.lan to /etc/hosts on node1')],
@@ -46,7 +46,8 @@ it('a host whose sudo hangs is asked whether it knows its own name', async () =>
 })
 
 it('a host whose sudo asks for a password is asked for its rules', async () => {
-  const refuses = (attempt: Attempt) => sudoRefusal(attempt, { kind: 'exit', code: 1 }, 'sudo: a password is required')
+  const refuses = (attempt: CommandAttempt) =>
+    sudoRefusal(attempt, { kind: 'exit', code: 1 }, 'sudo: a password is required')
   const rules = 'User ana may run the following commands on node1:\n    (ALL) NOPASSWD: /usr/bin/systemctl\n'
   expect(await failure(refuses, rules)).toMatchObject({ message: expect.stringContaining('only single commands') })
   expect(await failure(refuses, '')).toMatchObject({ message: 'sudo asks for a password' })

@@ -6,6 +6,8 @@ import { promisify } from 'node:util'
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { usualRelease } from '../../lab/releases/versions.ts'
+
 /** A directory outside the repository, without node_modules beside or above it, as for a globally installed CLI. */
 let folder: string
 
@@ -66,7 +68,7 @@ const example = `import { defineInventory } from 'etcd-deploy'
 
 export default defineInventory({
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   nodes: {                                   // a record: names are unique, edits are exact
     node1: { address: '10.0.0.1' },
     node2: { address: '10.0.0.2' },
@@ -79,7 +81,7 @@ export default defineInventory({
 })
 `
 const small = (cluster: string) =>
-  `export default { cluster: '${cluster}', version: '3.6.18', nodes: { a: { address: '10.0.0.1' } } }\n`
+  `export default { cluster: '${cluster}', version: '${usualRelease}', nodes: { a: { address: '10.0.0.1' } } }\n`
 
 describe('an inventory without a path', () => {
   test('is found in the current directory or above it, without anything installed there', async () => {
@@ -145,7 +147,7 @@ describe('an inventory with a path', () => {
 import type { Inventory } from 'etcd-deploy'
 import { address } from './lib/site.ts'
 const nodes: Inventory['nodes'] = { node1: { address } }
-export default defineInventory({ cluster: process.env.SITE!, version: '3.6.18', nodes })`,
+export default defineInventory({ cluster: process.env.SITE!, version: '${usualRelease}', nodes })`,
       'site/lib/site.ts': `export const address: string = '10.0.0.7'`,
     })
     const { cluster, stderr } = await load('site/prod.ts')
@@ -177,7 +179,7 @@ describe('an invalid inventory ends with exit code 2', () => {
     'bad/sibling.ts': `import { a } from './syntax.ts'\nexport default a`,
     'bad/inventory.yaml': `cluster: prod`,
     'bad/lines.ts': `export default {
-  cluster: 'a', version: '3.6.18',
+  cluster: 'a', version: '${usualRelease}',
   nodes: {
     node1: { address: '10.0.0.1' },
     node2: { address: '10.0.0.2', adress: '10.0.0.3' },
@@ -185,7 +187,7 @@ describe('an invalid inventory ends with exit code 2', () => {
   },
   ssh: { user: 'root', key: './gone' },
 }`,
-    'bad/wrong.ts': `export default { cluster: 'a', verison: '3.6.18', nodes: {} }`,
+    'bad/wrong.ts': `export default { cluster: 'a', verison: '${usualRelease}', nodes: {} }`,
   }
 
   const refused: [string, RegExp][] = [
@@ -249,6 +251,7 @@ describe('the error for TypeScript that Node cannot run suggests a replacement',
     'hints/folder.ts': `import { address } from './lib'\nexport default { address }\n`,
     'hints/second.ts': `import { nodes } from './deeper/nodes.ts'\nexport default { nodes }\n`,
     'hints/type.ts': `import { defineInventory, Inventory } from 'etcd-deploy'\nexport default defineInventory({} as Inventory)\n`,
+    'hints/private.ts': `import { stopAll } from '#steps/stop.ts'\nexport default { stopAll }\n`,
     'hints/package.ts': `import { z } from 'not-installed'\nexport default { z }\n`,
   }
   const hints: [string, RegExp, RegExp][] = [
@@ -264,8 +267,9 @@ describe('the error for TypeScript that Node cannot run suggests a replacement',
     [
       'type',
       /type\.ts:1: The requested module/,
-      /^If Inventory is a type: import type \{ Inventory \} from 'etcd-deploy'/,
+      /^If Inventory is a type: import type \{ Inventory \} from 'etcd-deploy'.*docs\/playbooks\.md$/,
     ],
+    ['private', /private\.ts imports a private step/, /copy only up\.ts/],
     ['package', /package\.ts:1: Cannot find package 'not-installed'/, /npm install not-installed\.$/],
   ]
   let outcomes: Outcome[]
@@ -290,7 +294,7 @@ describe('the error for TypeScript that Node cannot run suggests a replacement',
 test('a key that was pasted a second time is named, but not the same key of another object', async () => {
   const inventory = (pasted: string): string => `export default {
   ${pasted}
-  cluster: 'prod', version: '3.6.18', nodes: { one: { address: '10.1.0.1',
+  cluster: 'prod', version: '${usualRelease}', nodes: { one: { address: '10.1.0.1',
     settings: {} } },
   settings: {},
 }`

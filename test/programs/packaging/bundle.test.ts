@@ -14,6 +14,7 @@ import { createGunzip } from 'node:zlib'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 
 import type { Component } from '../../../packaging/sbom.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 const run = promisify(execFile)
 const repository = fileURLToPath(new URL('../../..', import.meta.url))
@@ -31,7 +32,7 @@ test('the program runs without node_modules', async () => {
   writeFileSync(
     inventory,
     `import { defineInventory } from 'etcd-deploy'
-export default defineInventory({ cluster: 'prod', version: '3.6.18', nodes: { a: { address: '10.0.0.1' } } })\n`,
+export default defineInventory({ cluster: 'prod', version: '${usualRelease}', nodes: { a: { address: '10.0.0.1' } } })\n`,
   )
   const program = join(installed, 'bin/etcd-deploy.js')
   const { stdout } = await run(process.execPath, [program, 'inventory', '--json', inventory], { cwd: installed })
@@ -45,7 +46,7 @@ if (process.platform === 'linux')
     await once(host.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void host.close())
     const ssh = { port: (host.address() as AddressInfo).port, knownHosts: join(installed, 'known_hosts') }
-    const inventory = { cluster: 'prod', version: '3.6.18', nodes: { a: { address: '127.0.0.1' } }, ssh }
+    const inventory = { cluster: 'prod', version: usualRelease, nodes: { a: { address: '127.0.0.1' } }, ssh }
     const file = join(installed, `limited.${type}`)
     writeFileSync(file, `export default ${JSON.stringify(inventory)}`)
     const command = [process.execPath, join(installed, 'bin/etcd-deploy.js'), 'exec', '-i', file, 'true']
@@ -69,14 +70,14 @@ test('every chunk imports only other chunks and what Node.js has', () => {
   expect(imported.filter((id) => !isBuiltin(id))).toEqual([])
 })
 
-test('the chunk that every command loads, also --help, has no other package than commander', () => {
+test('the chunk that every command loads, also --help, has no other packages than commander and the tiny leven', () => {
   const chunks = globSync('dist/bundle/chunks/program-*.js', { cwd: installed }).map((file) =>
     readFileSync(join(installed, file), 'utf8'),
   )
   const packages = (chunks.find((text) => text.includes('// src/cli/program.ts')) ?? '').matchAll(
     /^\/\/ .*node_modules\/([^/]+)/gm,
   )
-  expect(new Set([...packages].map(([, name]) => name))).toEqual(new Set(['commander']))
+  expect(new Set([...packages].map(([, name]) => name))).toEqual(new Set(['commander', 'leven']))
 })
 
 test('the chunk that `up` and `status` load has no code that reads a database', () => {
@@ -98,6 +99,12 @@ test.each(['snapshot-worker.js', 'age-worker.js'])('the thread of %s loads none 
 test('no chunk uses __dirname, which only CommonJS modules have', () => {
   const files = globSync('dist/bundle/**/*.js', { cwd: installed })
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])
+})
+
+test('no regular expression has the same name for two groups: Node.js 22 could not load its chunk', () => {
+  const files = globSync('dist/bundle/**/*.js', { cwd: installed })
+  const repeated = /\(\?<(\w+)>(?:\\.|[^/\\\n])*\(\?<\1>/g
+  expect(files.flatMap((file) => readFileSync(join(installed, file), 'utf8').match(repeated) ?? [])).toEqual([])
 })
 
 test('the SBOM lists the same packages as the licences, with their versions', () => {
@@ -148,4 +155,5 @@ test('the licences of the dependencies are beside the bundle', () => {
   const mentioned = Object.keys(devDependencies).filter((name) => new RegExp(`^${name} \\d`, 'm').test(text))
   expect(mentioned).toEqual(expect.arrayContaining(['@peculiar/x509', 'commander', 'ssh2', 'undici', 'zod']))
   expect(mentioned).not.toContain('vitest')
+  expect(text).toMatch(/^@zxcvbn-ts\/core \S+\n\nCopyright/m)
 })

@@ -5,11 +5,13 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
+import { usualRelease } from '../../lab/releases/versions.ts'
+
 const repository = join(import.meta.dirname, '../../..')
 /** Holds an installation without node_modules, and the user's files. */
 const folder = realpathSync(mkdtempSync(join(tmpdir(), 'type stripping ')))
 
-const inventory = `{ cluster: 'prod', version: '3.6.18', nodes: { a: { address } } }`
+const inventory = `{ cluster: 'prod', version: '${usualRelease}', nodes: { a: { address } } }`
 const files = {
   'inventory.ts': `import { defineInventory, type Inventory } from 'etcd-deploy'
 import { address } from './site.ts'

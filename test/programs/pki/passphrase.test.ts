@@ -140,6 +140,40 @@ describe('a store that was created without a passphrase', () => {
   })
 })
 
+describe('a change of the passphrase', () => {
+  const old = new Secret('battery staple')
+
+  test('covers the keys of all CAs, also after an interruption', async () => {
+    await (await create(wrong)).beginCa(newCa)
+    const second = readFileSync(keyFile(2))
+    expect(await (await open(right)).changePassphrase(old)).toBe(true)
+    writeFileSync(keyFile(2), second)
+    expect(await (await open(right)).changePassphrase(old)).toBe(true)
+    expect(await (await open(right)).changePassphrase(old)).toBe(false)
+    for (const revision of [1, 2])
+      expect(createPrivateKey({ key: readFileSync(keyFile(revision)), passphrase: words }).type).toBe('private')
+  })
+
+  test('changes nothing if the old passphrase opens only one of two trusted CAs', async () => {
+    await (await create(wrong)).beginCa(newCa)
+    const key = createPrivateKey({ key: readFileSync(keyFile(2)), passphrase: old.reveal() })
+    writeFileSync(keyFile(2), key.export({ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'third' }))
+    const before = readFileSync(keyFile(1), 'utf8')
+    await expect((await open(right)).changePassphrase(old)).rejects.toMatchObject({ code: 'passphrase-wrong' })
+    expect(readFileSync(keyFile(1), 'utf8')).toBe(before)
+  })
+
+  test('changes nothing if the old passphrase is wrong, or is still that of the inventory', async () => {
+    await create(wrong)
+    const before = readFileSync(keyFile(1), 'utf8')
+    await expect((await open(right)).changePassphrase(new Secret('typo'))).rejects.toMatchObject({
+      code: 'passphrase-wrong',
+    })
+    await expect((await open(wrong)).changePassphrase(old)).rejects.toMatchObject({ exitCode: exitCode.usage })
+    expect(readFileSync(keyFile(1), 'utf8')).toBe(before)
+  })
+})
+
 describe('a passphrase that is typed', () => {
   const source = { from: 'prompt', label: 'passphrase' } as const
 

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 
 import type { Write } from '#etcd/kv/model.ts'
-import { listLockedKeys, readKeys } from '#session/kv/leased-keys.ts'
+import { listLockedKeys, readNamedKeys } from '#session/kv/leased-keys.ts'
 import { someReleases, startEtcd } from '../etcd/kv/local-etcd.ts'
 
 test.skipIf(someReleases.length === 0).each(someReleases)(
@@ -26,7 +26,7 @@ test.skipIf(someReleases.length === 0).each(someReleases)(
     const requests = (['range', 'getAll', 'leaseTtl', 'leasedKeys'] as const).map((name) => vi.spyOn(kv, name))
 
     const reader = { kv, batchSize: 128, sizeBytes: 200_000, onState: () => {} }
-    const locks = await readKeys(reader, (await listLockedKeys(reader, new Map(), ttls)) ?? [])
+    const locks = await readNamedKeys(reader, (await listLockedKeys(reader, new Map(), ttls)) ?? [])
     const expected = Array.from({ length: 500 }, (_, index) => `key${index + 1} holder ${index + 1}`)
     expect(new Set(locks.map(({ key, value, lease }) => `${key} ${value} ${lease}`))).toEqual(new Set(expected))
     expect(requests.reduce((sum, { mock }) => sum + mock.calls.length, 0)).toBeLessThan(15)

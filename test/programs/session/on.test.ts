@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 import { up } from '#features/cluster/up.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 let folder: string
 let stdout = ''
@@ -15,7 +16,7 @@ beforeEach(() => {
   vi.stubEnv('XDG_STATE_HOME', folder)
   const nodes = { node1: { address: '127.0.0.1' }, node2: { address: '127.0.0.2' }, node3: { address: '127.0.0.3' } }
   const ssh = { key: join(folder, 'key'), agent: false, config: false }
-  const inventory = { cluster: 'prod', version: '3.6.18', nodes, ssh, binaries: { installed: '/usr/bin' } }
+  const inventory = { cluster: 'prod', version: usualRelease, nodes, ssh, binaries: { installed: '/usr/bin' } }
   writeFileSync(join(folder, 'key'), '')
   writeFileSync(join(folder, 'inventory.ts'), `export default ${JSON.stringify(inventory)}\n`)
   stdout = ''

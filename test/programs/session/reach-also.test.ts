@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
 
 import { withSession, type EventSessionOptions, type Session } from '#session/session.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { hostKey, nobodyThere, sshServer } from '../../unit/host/ssh-server.ts'
 
 afterEach(() => {
@@ -23,7 +24,7 @@ test('a command can connect to other addresses than those in the inventory, also
   const moved = await sshServer({ key: hostKey(), address: '127.0.0.9' })
   const inventory = {
     cluster: 'prod',
-    version: '3.6.18',
+    version: usualRelease,
     nodes: {
       node1: { address: '127.0.0.1', ssh: { port: node1.target.port } },
       node2: { address: '127.0.0.2', ssh: { port: gone.port } },

@@ -7,6 +7,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 
 import { down } from '#features/cluster/down/command.ts'
 import { withSession } from '#session/session.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { hostKey, sshServer } from '../../unit/host/ssh-server.ts'
 
 afterEach(() => {
@@ -27,7 +28,7 @@ test.each(['changed', 'revoked'])('a %s host key stops only changes that need th
   const nodes = { node1: await nodeAt('127.0.0.1'), node2: await nodeAt('127.0.0.2') }
   const ssh = { user: 'root', key: [], agent: false, config: false, password: { env: 'SSH_PASSWORD' }, knownHosts }
   const binaries = { installed: '/usr/bin' }
-  writeFileSync(inventory, JSON.stringify({ cluster: 'prod', version: '3.6.18', nodes, ssh, binaries }))
+  writeFileSync(inventory, JSON.stringify({ cluster: 'prod', version: usualRelease, nodes, ssh, binaries }))
   const exitCodeOf = (command: string, options = {}): Promise<number> =>
     withSession({ command }, { inventory, acceptNewHostKeys: true, json: true, ...options }, async () => 0)
   expect(await exitCodeOf('space --reclaim')).toBe(0)

@@ -8,7 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import { bytesContent, putFiles } from '#desired/file.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { withProof } from '#steps/certificates.ts'
+import { withConnectionTest } from '#steps/certificates.ts'
 import { desiredState } from '../../unit/desired/samples.ts'
 import { cluster, host } from '../../unit/observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../unit/steps/local-script.ts'
@@ -53,7 +53,7 @@ test.each<[string, string[], { peer: string; code: number; stdout: string }]>([
     content: bytesContent(Buffer.from('new')),
   }))
   const change = putFiles(observed, 'node1', 'install peer certificate', files)
-  const { script } = withProof(
+  const { script } = withConnectionTest(
     change,
     desiredState(of, observed, { kind: 'formed', token: 't', clusterId: 'cc' }),
     observed,

@@ -90,7 +90,7 @@ describe('a download', () => {
     await expect(download(3)).rejects.toThrow('connection was lost')
     expect(await download(2)).toMatchObject({ sha256 })
     expect(notes).toEqual([expect.stringContaining('the same command resumes'), 'resuming the download after 3.4 MiB'])
-    expect(readdirSync(target)).toEqual(['copy.db'])
+    expect(readdirSync(target)).toEqual(['.gitignore', 'copy.db'])
   })
 
   test('of a database gets a checksum, and is known afterwards', async () => {
@@ -110,14 +110,14 @@ describe('a download', () => {
     await expect(download(1, more)).rejects.toThrow('connection was lost')
     writeFileSync(source, content === whole ? sealed(Buffer.alloc(database.length)) : Buffer.alloc(database.length))
     await expect(download(undefined, more)).rejects.toMatchObject({ answered: expect.stringMatching(answer) })
-    expect(readdirSync(target)).toEqual([])
+    expect(readdirSync(target)).toEqual(['.gitignore'])
   })
 
   test.each([100, pieceBytes + 100])('leaves nothing if the source ends after %i bytes', async (length) => {
     const { download, source, target } = await scene()
     writeFileSync(source, whole.subarray(0, length))
     await expect(download()).rejects.toMatchObject({ answered: `it ends after ${length} bytes` })
-    expect(readdirSync(target)).toEqual([])
+    expect(readdirSync(target)).toEqual(['.gitignore'])
   })
 })
 

@@ -7,9 +7,9 @@ import type { Data, Etcd, Machine, World } from './world.ts'
 export const byHand = {
   /** `etcdutl snapshot restore` on one host, whose member then is a cluster of its own. */
   'restore-one'({ data }: Machine): void {
-    const own = { id: '8e9e05c52164694d', name: 'default', peerUrl: 'http://localhost:2380', isLearner: false }
-    const list = { members: [own], removed: [] }
-    Object.assign(data ?? {}, { clusterId: restoredId, memberId: own.id, madeByHand: 'alone', list })
+    const soleMember = { id: '8e9e05c52164694d', name: 'default', peerUrl: 'http://localhost:2380', isLearner: false }
+    const list = { members: [soleMember], removed: [] }
+    Object.assign(data ?? {}, { clusterId: restoredId, memberId: soleMember.id, madeByHand: 'alone', list })
   },
   /** The same on all hosts, with their member list. */
   'restore-all'(_: Machine, { world }: Scene): void {
@@ -94,8 +94,8 @@ export function endOthers({ etcd }: World, data: Data): void {
   data.madeByHand = 'cluster'
 }
 
-function keepOnly(etcd: Etcd, own: string): void {
-  const others = etcd.members.map(({ id }) => id).filter((id) => id !== own)
+function keepOnly(etcd: Etcd, keptId: string): void {
+  const others = etcd.members.map(({ id }) => id).filter((id) => id !== keptId)
   unlistIds(etcd, others)
 }
 

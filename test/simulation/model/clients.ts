@@ -1,3 +1,4 @@
+import { hashOf } from './passwords.ts'
 import { quotaOn } from './replication.ts'
 import { largeBytes, withKey, type Store } from './store.ts'
 import type { World } from './world.ts'
@@ -6,6 +7,11 @@ import type { World } from './world.ts'
 export const clientActs: Record<string, (world: World, argument: string) => Store> = {
   put: ({ etcd }, key) => withKey(etcd.store, key),
   'put-large': ({ etcd }, key) => ({ ...withKey(etcd.store, key), liveBytes: largeBytes }),
+  /** Someone gives root a password that neither the inventory nor the hosts have. */
+  'change-password': ({ etcd: { store } }) => {
+    const users = { ...store.auth.users, root: { roles: ['root'], hash: hashOf('forgotten') } }
+    return { ...store, auth: { ...store.auth, users, revision: store.auth.revision + 1 } }
+  },
   disarm: ({ etcd }) => ({ ...etcd.store, alarms: [] }),
   /** Clients fill the quota. The present values take this percentage of it, and old ones the rest. */
   fill: ({ etcd, machines }, percent) => {

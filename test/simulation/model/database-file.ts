@@ -1,7 +1,7 @@
 import { authPatch, readAuthStore } from '#etcd/snapshot/auth-store.ts'
 import { readMeta } from '#etcd/snapshot/bbolt-meta.ts'
-import { Database } from '#etcd/snapshot/bbolt.ts'
-import { bucketsOf, keyOf, mainRevision } from '#etcd/snapshot/snapshot-contents.ts'
+import { BboltDatabase } from '#etcd/snapshot/bbolt.ts'
+import { bucketsOf, keyOfRevision, mainRevision } from '#etcd/snapshot/snapshot-contents.ts'
 import { databaseFile, keyValue, revisionKey, type WrittenBucket } from '../../unit/etcd/bbolt-file.ts'
 import { largeBytes, type Store } from './store.ts'
 import type { Data, StoredList } from './world.ts'
@@ -19,19 +19,22 @@ export function fileOf({ store, format, list }: Pick<Data, 'store' | 'format' | 
 
 /** Reads a database or a snapshot. */
 export function storeIn(file: Buffer): Store {
-  const database = new Database(readerOf(file), readMeta(readerOf(file), file.length))
-  const [keys, alarms]: [string[], string[]] = [[], []]
-  let [revision, liveBytes] = [1, 0]
+  const database = new BboltDatabase(readerOf(file), readMeta(readerOf(file), file.length))
+  const keys: string[] = []
+  const alarms: string[] = []
+  let revision = 1
+  let liveBytes = 0
   for (const { name, bucket } of bucketsOf(database))
     database.each(bucket, ({ key, sizeBytes, value }) => {
       if (name === 'alarm') alarms.push(key.toString())
       if (name === 'values') liveBytes = sizeBytes
       if (name !== 'key') return
       revision = mainRevision(key)
-      if (sizeBytes > 0) value((record) => keys.push(keyOf(record).toString()))
+      if (sizeBytes > 0) value((record) => keys.push(keyOfRevision(record).toString()))
     })
   const auth = readAuthStore(readerOf(file), file.length)
-  const [users, roles] = [Object.fromEntries(auth.users), [...auth.roles.keys()]]
+  const users = Object.fromEntries(auth.users)
+  const roles = [...auth.roles.keys()]
   return { keys, revision, liveBytes, historyBytes: 0, alarms, auth: { ...auth, users, roles } }
 }
 
@@ -79,7 +82,8 @@ function write(
       as: name === 'values' ? 'leaf' : 'inline',
     })),
   })
-  const [users, roles] = [new Map(Object.entries(auth.users)), new Map(auth.roles.map((role) => [role, []]))]
+  const users = new Map(Object.entries(auth.users))
+  const roles = new Map(auth.roles.map((role) => [role, []]))
   return patched(file, authPatch(readerOf(file), file.length, { ...auth, users, roles }))
 }
 

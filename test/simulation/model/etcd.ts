@@ -181,14 +181,14 @@ function areLinked(world: World, one: Machine, other: Machine): boolean {
 }
 
 function shakesHands(from: Machine, to: Machine, address: string): boolean {
-  const [own, served] = [from, to].map((machine) =>
+  const [clientPem, served] = [from, to].map((machine) =>
     textOf(machine, machine.process?.environment['ETCD_PEER_CERT_FILE']),
   )
-  const [client, server] = [own, served].map((pem = '') => certificatesIn(pem)[0])
+  const [client, server] = [clientPem, served].map((pem = '') => certificatesIn(pem)[0])
   const allowed = to.process?.environment['ETCD_PEER_CERT_ALLOWED_CN']
   return (
     isTrusted(served ?? '', from.process?.peerCas ?? '') &&
-    isTrusted(own ?? '', to.process?.peerCas ?? '') &&
+    isTrusted(clientPem ?? '', to.process?.peerCas ?? '') &&
     server?.addresses.includes(address) === true &&
     client?.addresses.includes(from.addresses[0] ?? '') === true &&
     (allowed === undefined || allowed.split(',').includes(client.commonName))

@@ -37,7 +37,7 @@ export function installFiles(machine: Machine, files: readonly FilePut[]): void 
 }
 
 /** Reads a file that comes with a script. That must not be a binary, which exists only as a path. */
-export function contentOf({ content }: FilePut): Buffer {
+export function readFileContent({ content }: FilePut): Buffer {
   return content.kind === 'file' ? readFileSync(content.path) : Buffer.from(content.bytes)
 }
 

@@ -2,11 +2,11 @@ import { basename } from 'node:path/posix'
 
 import { move, remove, textOf, writeFile } from './files.ts'
 import { unitPath } from './service.ts'
-import { copyOf, type World } from './world.ts'
+import { copyWorld, type World } from './world.ts'
 
 /** Turns a cluster after `up` into one that a person has set up. The key of its CA is on the first host. */
-export function asFoundCluster(deployed: World): World {
-  const world = { ...copyOf(deployed), controller: new Map() }
+export function asUnmanagedCluster(deployed: World): World {
+  const world = { ...copyWorld(deployed), controller: new Map() }
   const [, caKey] = [...deployed.controller].find(([path]) => path.endsWith('/ca.key')) ?? []
   for (const machine of world.machines) {
     const { process } = machine

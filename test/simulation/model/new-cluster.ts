@@ -33,12 +33,12 @@ export function foundingData({ cluster, token, peerUrl }: Initial, content: Pick
 }
 
 /** The first start with such data makes its cluster the present one. Members of an earlier one never find a leader. */
-export function enterNewCluster({ world, onHarm }: Scene, own: Data): void {
-  const { founders, clusterId: id, store, format: version } = own
+export function enterNewCluster({ world, onHarm }: Scene, memberData: Data): void {
+  const { founders, clusterId: id, store, format: version } = memberData
   if (founders === undefined) return
   const { etcd, machines } = world
   const exists = etcd.id === id && machines.some(({ data }) => data?.clusterId === id && data.founders === undefined)
-  own.founders = undefined
+  memberData.founders = undefined
   if (exists) {
     if (!isDeepStrictEqual(store, etcd.firstStore)) onHarm('starts the members of a new cluster with different data')
     return

@@ -113,13 +113,16 @@ function launch(scene: Scene, machine: Machine, unit: string, added?: Process['e
 function firstData(scene: Scene, machine: Machine, { environment, release }: Process): Data | string {
   const { world } = scene
   const { etcd } = world
-  const [cluster = '', token = '', own = ''] = ['CLUSTER', 'CLUSTER_TOKEN', 'ADVERTISE_PEER_URLS'].map(
+  const [cluster = '', token = '', advertisedUrl = ''] = ['CLUSTER', 'CLUSTER_TOKEN', 'ADVERTISE_PEER_URLS'].map(
     (name) => environment[`ETCD_INITIAL_${name}`],
   )
   const urls = cluster.split(',').map((entry) => entry.replace(/^.*?=/, ''))
-  const member = etcd.members.find(({ peerUrl }) => peerUrl === own)
+  const member = etcd.members.find(({ peerUrl }) => peerUrl === advertisedUrl)
   if (environment['ETCD_INITIAL_CLUSTER_STATE'] === 'new') {
-    const data = foundingData({ cluster, token, peerUrl: own }, { store: emptyStore, format: `3.${minorOf(release)}` })
+    const data = foundingData(
+      { cluster, token, peerUrl: advertisedUrl },
+      { store: emptyStore, format: `3.${minorOf(release)}` },
+    )
     const hasStarted = member?.id === data.memberId && member.clientUrls.length > 0
     return hasStarted ? `member ${member.id} has already been bootstrapped` : data
   }

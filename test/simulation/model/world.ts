@@ -138,10 +138,12 @@ export const spareAddresses = ['10.0.0.8', '10.0.0.9']
 
 /** Returns an empty machine for each of `node1` to `nodeN`, and the spare ones. */
 export function newWorld(nodes: number): World {
-  const own = Array.from({ length: nodes }, (_, index) => newMachine(`node${index + 1}`, `10.0.0.${index + 1}`))
+  const nodeMachines = Array.from({ length: nodes }, (_, index) =>
+    newMachine(`node${index + 1}`, `10.0.0.${index + 1}`),
+  )
   return {
     nowMs: Date.UTC(2027, 0, 1),
-    machines: [...own, ...spareAddresses.map((address) => newMachine(undefined, address))],
+    machines: [...nodeMachines, ...spareAddresses.map((address) => newMachine(undefined, address))],
     etcd: noCluster(),
     controller: new Map(),
     user: { pausesRead: [], pausesPassed: 0, removedNodes: [], hasGivenUp: false },
@@ -165,7 +167,7 @@ export function noCluster(): Etcd {
 }
 
 /** Copies share the objects that are read-only, as thousands of them stay in memory. */
-export function copyOf({ nowMs, machines, etcd, controller, user }: World): World {
+export function copyWorld({ nowMs, machines, etcd, controller, user }: World): World {
   return {
     nowMs,
     machines: machines.map((machine) => ({

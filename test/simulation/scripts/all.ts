@@ -20,6 +20,7 @@ import { upgrading } from './upgrade.ts'
  */
 const constantOutputs: Record<string, string> = {
   'features/adoption/own/read-units.sh': '',
+  'features/auth/logins/read-failed-logins.sh': '',
   'features/space/busy.sh': '',
   'features/upgrade/find-v2-keys.sh': '',
   'observe/clients/read-clients.sh': 'sockets\n',

@@ -97,7 +97,7 @@ function readEtcd(call: Call): string {
     ...peers.flatMap((other) => {
       const { hostname, port } = new URL(memberOn(world, other)?.peerUrl ?? '')
       return [40_000, 40_001].map(
-        (own) => `connected ${socket(machine.addresses[0], own)} ${socket(hostname, Number(port))} 01`,
+        (localPort) => `connected ${socket(machine.addresses[0], localPort)} ${socket(hostname, Number(port))} 01`,
       )
     }),
   ])

@@ -1,11 +1,13 @@
 import { serves } from '../model/etcd.ts'
-import { contentOf, entriesOf, installFiles, remove, textOf } from '../model/files.ts'
+import { readFileContent, entriesOf, installFiles, remove, textOf } from '../model/files.ts'
 import { hashOf, matches } from '../model/passwords.ts'
+import { stopUnit } from '../model/service.ts'
 import type { Auth } from '../model/store.ts'
 import { header } from './ask-etcd.ts'
 import { linesOf, noAnswer, takeAccess, type Call, type Models } from './call.ts'
 import { passwordIn } from './log-in.ts'
 import { request } from './membership.ts'
+import { start, takeMember } from './start-and-stop.ts'
 
 /** The scripts for etcd's users, and for the password of root on the hosts. */
 export const authenticating: Models = {
@@ -21,14 +23,25 @@ export const authenticating: Models = {
   },
   '[ ! -f "$1" ] || cat -- "$1"': ({ machine, args }) => textOf(machine, args[0]),
   'login/lend.sh': ({ loan, files, args: [folder, program = ''] }) => {
-    for (const file of files) loan.files.set(file.path, contentOf(file).toString())
+    for (const file of files) loan.files.set(file.path, readFileContent(file).toString())
     loan.files.set(`${folder}/etcdctl-as-root`, program)
   },
+  'steps/login/reset-root-password.sh': async (call) => {
+    const { world, machine } = call
+    const [, , , , passwordPath] = call.args.splice(0, 5)
+    const member = takeMember(call)
+    stopUnit(call, machine, member.service)
+    const auth = withPassword(world.etcd.store.auth, 'root', passwordIn(textOf(machine, passwordPath)))
+    world.etcd.store = { ...world.etcd.store, auth }
+    await start(member)
+  },
+  // The model never interrupts a reset.
+  'steps/start-after-reset.sh': () => {},
   'features/auth/users/read-auth.sh': readAuth,
   'features/auth/users/request.sh': (call) => changeAuth(call, (auth) => afterRequest(auth, call.args)),
   'features/auth/users/set-password.sh': (call) => {
     const [mode, , user = ''] = call.args.slice(6)
-    const password = passwordIn(call.files.map(contentOf).join('')) || 'not kept'
+    const password = passwordIn(call.files.map(readFileContent).join('')) || 'not kept'
     const isSame = mode === 'on' && matches(password, call.world.etcd.store.auth.users[user]?.hash)
     changeAuth(call, (auth) => (isSame ? auth : withPassword(auth, user, password)))
     return linesOf([mode === 'on' && !isSame && 'differs'])

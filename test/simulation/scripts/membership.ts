@@ -23,7 +23,8 @@ export const changingMembers: Models = {
     const others = urls
       .split(' ')
       .map((url) => world.machines.find((each) => memberOn(world, each)?.clientUrls.includes(url)))
-    const [member, through] = [memberWith(call, id), others.at(-1)]
+    const member = memberWith(call, id)
+    const through = others.at(-1)
     if (!member || !through || !others.every((other) => other && !isBlocked(machine, other) && hasLeader(world, other)))
       return
     handOver(call, transferee)
@@ -45,8 +46,8 @@ export const changingMembers: Models = {
   },
   'steps/scripts/update-peer-url-of.sh': (call) => updatePeerUrl(call, call.args.splice(0, 2)),
   'features/addresses/update-own-peer-url.sh': (call) => {
-    const own = call.args.splice(0, 2)
-    updatePeerUrl({ ...call, args: call.args.slice(5) }, own)
+    const idAndUrl = call.args.splice(0, 2)
+    updatePeerUrl({ ...call, args: call.args.slice(5) }, idAndUrl)
     call.mayBeCut()
   },
   'features/addresses/probe.sh': ({ machine: { redirects, data } }) =>

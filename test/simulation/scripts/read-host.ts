@@ -1,4 +1,4 @@
-import { encode } from '#etcd/kv/protobuf.ts'
+import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
 import { entriesOf, releaseOf, textOf } from '../model/files.ts'
 import { unitPath } from '../model/service.ts'
 import type { Machine } from '../model/world.ts'
@@ -54,10 +54,10 @@ export const freeKiB = 50_000_000
 
 export function unitLines({ files, process, crash, enabledUnits }: Machine, service: string): string[] {
   const isLoaded = files.has(unitPath(service))
-  const own = process?.unit === service ? process : undefined
+  const unitProcess = process?.unit === service ? process : undefined
   const isCrashing = crash?.unit === service
-  const running = own?.isReady === true ? ['active', 'running'] : ['activating', 'start']
-  const [active, sub] = own ? running : isCrashing ? ['activating', 'auto-restart'] : ['inactive', 'dead']
+  const running = unitProcess?.isReady === true ? ['active', 'running'] : ['activating', 'start']
+  const [active, sub] = unitProcess ? running : isCrashing ? ['activating', 'auto-restart'] : ['inactive', 'dead']
   return [
     `LoadState=${isLoaded ? 'loaded' : 'not-found'}`,
     `FragmentPath=${isLoaded ? unitPath(service) : ''}`,
@@ -65,7 +65,7 @@ export function unitLines({ files, process, crash, enabledUnits }: Machine, serv
     `ActiveState=${active}`,
     `SubState=${sub}`,
     `Result=${isCrashing ? 'exit-code' : 'success'}`,
-    `MainPID=${own?.pid ?? 0}`,
+    `MainPID=${unitProcess?.pid ?? 0}`,
     `NRestarts=${isCrashing ? 3 : 0}`,
   ]
 }
@@ -73,7 +73,7 @@ export function unitLines({ files, process, crash, enabledUnits }: Machine, serv
 /** The record of a write-ahead log that has the IDs of its member and cluster, in base64. */
 export function logStart({ data }: Machine): string {
   const ids = [data?.memberId, data?.clusterId].map((id, index) => [index + 1, BigInt(`0x${id}`)] as const)
-  const record = encode([
+  const record = encodeProtobuf([
     [1, 1],
     [3, ids],
   ])

@@ -2,7 +2,7 @@ import { sealed } from '../../unit/etcd/bbolt-file.ts'
 import { worldOf } from '../model/by-hand.ts'
 import { patched, storeIn } from '../model/database-file.ts'
 import { minorOf } from '../model/etcd.ts'
-import { contentOf, releaseOf, remove, textOf, writeFile } from '../model/files.ts'
+import { readFileContent, releaseOf, remove, textOf, writeFile } from '../model/files.ts'
 import { foundingData } from '../model/new-cluster.ts'
 import { startUnit, stopUnit, writeData } from '../model/service.ts'
 import { statusJson } from './ask-etcd.ts'
@@ -59,8 +59,8 @@ function buildData(call: Call): void {
   const { machine, args } = call
   const [folder = '', , etcdutl = '', , unproven, raise] = args.splice(0, 6)
   const [, cluster = '', token = '', peerUrl = '', source, ...sizes] = args
-  const given = fileAt(call, source || `${folder}/db`)
-  const file = sizes.length === 0 ? given : withPatch(call, given, [`${folder}/users`, ...sizes])
+  const sourceFile = fileAt(call, source || `${folder}/db`)
+  const file = sizes.length === 0 ? sourceFile : withPatch(call, sourceFile, [`${folder}/users`, ...sizes])
   const release = releaseOf(machine, etcdutl)
   if (release === undefined) throw new ScriptFailure(`${etcdutl}: not found`)
   if (unproven === '' && !hasChecksum(file)) throw new ScriptFailure('Error: snapshot missing hash')
@@ -84,12 +84,13 @@ function placeData(call: Call): void {
 /** Returns a file that comes with the script, or one of the host. */
 function fileAt({ machine, files }: Call, path: string | undefined): Buffer {
   const sent = files.find((file) => file.path === path)
-  return sent === undefined ? bytesAt(machine, path) : contentOf(sent)
+  return sent === undefined ? bytesAt(machine, path) : readFileContent(sent)
 }
 
 function withPatch(call: Call, file: Buffer, [path, headBytes, tailAt]: readonly string[]): Buffer {
   const patch = fileAt(call, path)
-  const [head, tail] = [patch.subarray(0, Number(headBytes)), patch.subarray(Number(headBytes))]
+  const head = patch.subarray(0, Number(headBytes))
+  const tail = patch.subarray(Number(headBytes))
   return patched(file, { head, tail, tailAt: Number(tailAt) })
 }
 

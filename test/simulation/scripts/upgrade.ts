@@ -12,7 +12,8 @@ import { restartWithFiles } from './start-and-stop.ts'
 
 export const upgrading: Models = {
   'features/upgrade/probe.sh': ({ machine, args: [, next = '', etcd = ''] }) => {
-    const [waiting, installed] = [/^# etcd (.*)$/m.exec(textOf(machine, `${next}/sums`))?.[1], releaseOf(machine, etcd)]
+    const waiting = /^# etcd (.*)$/m.exec(textOf(machine, `${next}/sums`))?.[1]
+    const installed = releaseOf(machine, etcd)
     return linesOf([
       `snapshot ${[2, machine.data?.snapshotIndex ?? 0].map((number) => number.toString(16).padStart(16, '0')).join('-')}.snap`,
       waiting && `waiting ${waiting}`,

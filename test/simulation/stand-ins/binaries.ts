@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto'
 
-import type { Binaries, BinaryRequest } from '#binaries/get.ts'
+import type { AvailableBinaries, BinaryRequest } from '#binaries/get.ts'
 import { binaryText } from '../model/files.ts'
 
-export function getBinaries({ version, arch }: BinaryRequest): Promise<Binaries> {
+export function getBinaries({ version, arch }: BinaryRequest): Promise<AvailableBinaries> {
   const file = (name: string) => {
     const path = binaryText(version, name)
     return { path, size: path.length, sha256: hash('sha256', path), blake2b: '' }
@@ -12,6 +12,6 @@ export function getBinaries({ version, arch }: BinaryRequest): Promise<Binaries>
   return Promise.resolve({ kind: 'files', version, arch, files })
 }
 
-export function cachedBinaries(request: BinaryRequest): Promise<Binaries> {
+export function cachedBinaries(request: BinaryRequest): Promise<AvailableBinaries> {
   return getBinaries(request)
 }

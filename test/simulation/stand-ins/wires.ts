@@ -21,13 +21,13 @@ export const observeWires: typeof real = ({ cluster, connections }, _, without) 
 }
 
 function metricsOf(world: World, machine: Machine): string {
-  const own = machine.data?.memberId
+  const localId = machine.data?.memberId
   const peers = world.etcd.members
-    .filter(({ id }) => id !== own)
+    .filter(({ id }) => id !== localId)
     .map((member) => {
       const other = machineRunning(world, member)
       const isActive = other !== undefined && canDial(world, machine, other)
-      return `etcd_network_active_peers{Local="${own}",Remote="${member.id}"} ${Number(isActive)}`
+      return `etcd_network_active_peers{Local="${localId}",Remote="${member.id}"} ${Number(isActive)}`
     })
   return [`etcd_server_has_leader ${Number(hasLeader(world, machine))}`, ...peers].join('\n')
 }

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 
 import { noAnswer } from '#binaries/download-errors.ts'
-import { unreachable } from '#host/ssh-config/reach.ts'
+import { unreachableError } from '#host/ssh-config/reach.ts'
 
 test.each([
   ['darwin', 'EHOSTUNREACH', true],
@@ -12,6 +12,9 @@ test.each([
   Object.defineProperty(process, 'platform', { value: platform })
   onTestFinished(() => void Object.defineProperty(process, 'platform', { value: real }))
   const cause = Object.assign(new Error(code), { code })
-  const errors = [unreachable('node1', '10.0.0.1', 22, cause), noAnswer({ url: 'http://10.0.0.9/SHA256SUMS' }, cause)]
+  const errors = [
+    unreachableError('node1', '10.0.0.1', 22, cause),
+    noAnswer({ url: 'http://10.0.0.9/SHA256SUMS' }, cause),
+  ]
   expect(errors.map(({ next }) => next.join().includes('Local Network'))).toEqual([isNamed, isNamed])
 })

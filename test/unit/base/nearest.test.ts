@@ -29,4 +29,5 @@ test('returns the most similar candidate in any order', () => {
 
 test('counts a swap of neighbours as one mistake', () => {
   expect(nearest('cleint', ['client', 'clever'])).toBe('client')
+  expect(nearest('paln', ['plan'], 1)).toBe('plan')
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { checkVersion } from '#binaries/check-version.ts'
+import { refuseOtherVersion } from '#binaries/check-version.ts'
 import { temporaryFolder } from './fakes.ts'
 
 /** A program as Go links it: its strings in a row, and for each one a pointer and a length. */
@@ -34,17 +34,21 @@ test.each([
 ])('compares the whole version, whatever text follows it in the program (%s: %s)', async (isLittleEndian) => {
   const path = join(await temporaryFolder(), 'etcd')
   await writeFile(path, program(isLittleEndian, 'err', '3.6.14', '390625'))
-  await expect(checkVersion(path, 'etcd', '3.6.14')).resolves.toBeUndefined()
-  await expect(checkVersion(path, 'etcd', '3.6.1')).rejects.toMatchObject({ answered: 'the file is of etcd 3.6.14' })
-  await expect(checkVersion(path, 'etcd', '3.6.143')).rejects.toMatchObject({ answered: 'the file is of etcd 3.6.14' })
+  await expect(refuseOtherVersion(path, 'etcd', '3.6.14')).resolves.toBeUndefined()
+  await expect(refuseOtherVersion(path, 'etcd', '3.6.1')).rejects.toMatchObject({
+    answered: 'the file is of etcd 3.6.14',
+  })
+  await expect(refuseOtherVersion(path, 'etcd', '3.6.143')).rejects.toMatchObject({
+    answered: 'the file is of etcd 3.6.14',
+  })
 })
 
 test('a release candidate is not its release', async () => {
   const path = join(await temporaryFolder(), 'etcd')
   await writeFile(path, program(true, 'err', '3.8.0-rc.1', '0625'))
-  await expect(checkVersion(path, 'etcd', '3.8.0-rc.1')).resolves.toBeUndefined()
+  await expect(refuseOtherVersion(path, 'etcd', '3.8.0-rc.1')).resolves.toBeUndefined()
   for (const other of ['3.8.0', '3.8.0-rc.10'])
-    await expect(checkVersion(path, 'etcd', other)).rejects.toMatchObject({
+    await expect(refuseOtherVersion(path, 'etcd', other)).rejects.toMatchObject({
       answered: 'the file is of etcd 3.8.0-rc.1',
     })
 })

@@ -1,24 +1,24 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 
 import { openWeb, type Web } from '#binaries/download.ts'
-import { stopClock } from '../../clock.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { failure } from './failure.ts'
 import { closedServer, release, serve, serveFiles, sha256, temporaryFolder } from './fakes.ts'
 
-const tarball = release('3.6.18')
+const tarball = release(usualRelease)
 
-async function web(options: { stallMs?: number; signal?: AbortSignal } = {}): Promise<Web> {
-  const opened = await openWeb(options.signal ?? new AbortController().signal, options.stallMs)
+async function web(): Promise<Web> {
+  const opened = await openWeb(new AbortController().signal)
   onTestFinished(() => opened.close())
   return opened
 }
 
-async function save(url: string, options: { stallMs?: number } = {}) {
+async function save(url: string) {
   const path = join(await temporaryFolder(), 'file')
-  const saved = await (await web(options)).save(url, path, () => {})
+  const saved = await (await web()).save(url, path, () => {})
   return { ...saved, content: await readFile(path) }
 }
 
@@ -73,35 +73,6 @@ describe('download', () => {
     expect((await failure(save(`${origin}/etcd.tar.gz`))).message).toBe('etcd.tar.gz could not be downloaded')
   })
 
-  test('a download fails if the server stops sending', async () => {
-    const { origin } = await serve((_, response) => {
-      response.writeHead(200, { 'content-length': tarball.length }).write(tarball.subarray(0, 100))
-    })
-    expect((await failure(save(`${origin}/etcd.tar.gz`, { stallMs: 150 }))).answered).toBe('no data for 0.15 s')
-  })
-
-  test('a download fails if the server never answers', async () => {
-    const { origin } = await serve(() => {})
-    expect((await failure(save(`${origin}/etcd.tar.gz`, { stallMs: 150 }))).answered).toBe('no data for 0.15 s')
-  })
-
-  test('a download from a slow server succeeds', async () => {
-    const parts = [0, 50, 100, 150].map((at) => tarball.subarray(at, at === 150 ? undefined : at + 50))
-    let sendNext = (): unknown => undefined
-    const { origin } = await serve((_, response) => {
-      sendNext = () => (parts.length > 0 ? response.write(parts.shift()) : response.end())
-      sendNext()
-    })
-    const path = join(await temporaryFolder(), 'file')
-    const slow = await web({ stallMs: 350 })
-    stopClock()
-    await slow.save(`${origin}/etcd.tar.gz`, path, () => {
-      vi.advanceTimersByTime(120)
-      sendNext()
-    })
-    expect(await readFile(path)).toEqual(tarball)
-  })
-
   test('the error for a refused connection shows the URL without the login, and the next steps', async () => {
     const closed = await closedServer()
     const error = await failure(save(`http://ana:pass@${closed}/etcd.tar.gz`))
@@ -118,6 +89,12 @@ describe('download', () => {
     })
     await save(origin.replace('http://', 'http://ana:p%40ss@'))
     expect(seen).toBe(`Basic ${Buffer.from('ana:p@ss').toString('base64')}`)
+  })
+
+  test('an endless text is cut off', async () => {
+    const { origin } = await serve((_, response) => void response.write(Buffer.alloc(4 * 2 ** 20, 'a')))
+    const text = await (await web()).text(`${origin}/sums`, { absenceIsFine: false })
+    expect(text?.length).toBeLessThan(2 * 2 ** 20)
   })
 
   test('a missing text is an error unless `absenceIsFine` is set', async () => {

@@ -8,8 +8,10 @@ import { gzipSync } from 'node:zlib'
 
 import { onTestFinished } from 'vitest'
 
+import { usualRelease } from '../../lab/releases/versions.ts'
+
 /** A fake program with a valid ELF header and a version, for tests that do not run it. */
-export function elf(machine: number, body = 'body', version = '3.6.18'): Buffer {
+export function elf(machine: number, body = 'body', version = usualRelease): Buffer {
   const header = Buffer.alloc(64)
   header.writeUInt32BE(0x7f454c46, 0)
   header[4] = 2

@@ -6,11 +6,12 @@ import { afterEach, beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 
 import { ownVersion } from '#base/own-version.ts'
 import { main } from '#cli/main.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { withNode } from '../inventory/samples.ts'
 
 /** Each command ends at its first step, which reports the parsed options. */
 const started = vi.hoisted(() => vi.fn<(...args: unknown[]) => number>(() => 0))
-vi.mock('#features/clients/endpoints/command.ts', () => ({ endpoints: started }))
+vi.mock('#features/clients/endpoints/command.ts', () => ({ printEndpoints: started }))
 vi.mock('#features/cluster/init/command.ts', () => ({ init: started }))
 vi.mock('#features/certificates/certs/issue.ts', () => ({ certsIssue: started }))
 vi.mock('#features/exec/logs/command.ts', () => ({ logs: started }))
@@ -31,11 +32,14 @@ beforeEach(() => {
 afterEach(() => vi.restoreAllMocks())
 
 test.each([
-  ['upgrade --version 3.6.18', 'did you mean: etcd-deploy upgrade 3.6.18\n'],
-  ['upgrade -i prod.ts --version=3.6.18 -y', 'did you mean: etcd-deploy upgrade -i prod.ts 3.6.18 -y\n'],
+  [`upgrade --version ${usualRelease}`, `did you mean: etcd-deploy upgrade ${usualRelease}\n`],
+  [
+    `upgrade -i prod.ts --version=${usualRelease} -y`,
+    `did you mean: etcd-deploy upgrade -i prod.ts ${usualRelease} -y\n`,
+  ],
   ['--version upgrade', 'did you mean: etcd-deploy upgrade VERSION\n'],
-  ['--version 3.6.18 upgrade', "unknown command '3.6.18'"],
-  ['init --version 3.6.18', 'did you mean: etcd-deploy init --etcd 3.6.18\n'],
+  [`--version ${usualRelease} upgrade`, `unknown command '${usualRelease}'`],
+  [`init --version ${usualRelease}`, `did you mean: etcd-deploy init --etcd ${usualRelease}\n`],
   ['up -V', 'etcd-deploy --version\n'],
   ['up -Version', 'unknown option'],
   ['member --version', 'unknown option'],
@@ -66,7 +70,7 @@ test.each([
   ['member list -w json', 'did you mean: etcd-deploy member list --json\n'],
   ['status -f prod.ts', 'did you mean: etcd-deploy status --inventory prod.ts\n'],
   ['-i prod.ts statsu', 'did you mean: etcd-deploy status\n'],
-  ['version 3.6.18', 'did you mean: etcd-deploy --version\n'],
+  [`version ${usualRelease}`, 'did you mean: etcd-deploy --version\n'],
 ])('%s is a usage error that names the right form', async (line, advice) => {
   expect(await main(line.split(' '))).toBe(2)
   expect(printed).toEqual({ stdout: '', stderr: expect.stringContaining(advice) })

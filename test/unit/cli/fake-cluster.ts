@@ -111,17 +111,17 @@ export class FakeCluster {
   }
 
   #execute(name: string, script: Script): string {
-    const on = this.hosts.get(name) as FakeHost
+    const fakeHost = this.hosts.get(name) as FakeHost
     const { text, args = [], files = [] } = script
     const printed = this.prints(name, script)
     if (printed !== undefined) return printed
     const [node] = this.#cluster.nodes
     if (node === undefined) return ''
-    if (text === hostProbe(this.#cluster, node).script.text) return this.#hostAnswer(name, on)
-    if (text === etcdProbe(this.#cluster, node).script.text) return on.runs ? this.#etcdAnswer(name) : ''
+    if (text === hostProbe(this.#cluster, node).script.text) return this.#hostAnswer(name, fakeHost)
+    if (text === etcdProbe(this.#cluster, node).script.text) return fakeHost.runs ? this.#etcdAnswer(name) : ''
     if (files.length > 0) this.#change(name, `write ${files.map(({ path }) => path.split('/').at(-1)).join(' ')}`)
     for (const { path, content, mode } of files)
-      if (content.kind === 'bytes') on.files.set(path, { ...file(Buffer.from(content.bytes).toString()), mode })
+      if (content.kind === 'bytes') fakeHost.files.set(path, { ...file(Buffer.from(content.bytes).toString()), mode })
     if (text.includes('member remove') && idOf(name) !== args[0]) {
       const gone = this.members.find((member) => idOf(member) === args[0])
       this.#change(name, `remove ${gone}`)
@@ -131,20 +131,20 @@ export class FakeCluster {
     }
     if (text.includes('systemctl disable')) {
       this.#change(name, 'disable')
-      Object.assign(on, { enabled: false, runs: false })
+      Object.assign(fakeHost, { enabled: false, runs: false })
     }
     if (text.includes('move_file "$folder/member"')) {
       this.#change(name, 'set aside')
       const { data } = clusterOn(this.#cluster, name).paths
-      for (const path of on.files.keys()) if (path.startsWith(`${data}/member`)) on.files.delete(path)
-      on.files.set(`${data}/member.2026-11-21T120000Z`, directory)
+      for (const path of fakeHost.files.keys()) if (path.startsWith(`${data}/member`)) fakeHost.files.delete(path)
+      fakeHost.files.set(`${data}/member.2026-11-21T120000Z`, directory)
     }
     if (text.includes('rm -rf -- "$state"')) {
       this.#change(name, 'remove files')
       const { data } = clusterOn(this.#cluster, name).paths
-      for (const path of on.files.keys()) if (!path.startsWith(`${data}/`)) on.files.delete(path)
+      for (const path of fakeHost.files.keys()) if (!path.startsWith(`${data}/`)) fakeHost.files.delete(path)
     }
-    if (/^rm -f -- "\$1"/m.test(text)) on.files.delete(args[0] ?? '')
+    if (/^rm -f -- "\$1"/m.test(text)) fakeHost.files.delete(args[0] ?? '')
     return ''
   }
 
@@ -154,10 +154,10 @@ export class FakeCluster {
   }
 
   /** The output of the host probe. */
-  #hostAnswer(name: string, on: FakeHost): string {
-    const files = [...on.files]
+  #hostAnswer(name: string, fakeHost: FakeHost): string {
+    const files = [...fakeHost.files]
     const sum = (text: string): string => createHash('sha256').update(text).digest('hex')
-    const isUnit = on.files.has(layoutOf(this.#cluster).unit)
+    const isUnit = fakeHost.files.has(layoutOf(this.#cluster).unit)
     const sections = {
       clock: [String(Date.now() / 1000)],
       login: ['0'],
@@ -166,10 +166,10 @@ export class FakeCluster {
       accounts: ['user', 'group', 'admin-group'],
       unit: [
         `LoadState=${isUnit ? 'loaded' : 'not-found'}`,
-        `ActiveState=${on.runs ? 'active' : 'inactive'}`,
-        `UnitFileState=${on.enabled ? 'enabled' : ''}`,
+        `ActiveState=${fakeHost.runs ? 'active' : 'inactive'}`,
+        `UnitFileState=${fakeHost.enabled ? 'enabled' : ''}`,
       ],
-      ...(on.runs
+      ...(fakeHost.runs
         ? { process: ['exe=/usr/bin/etcd', 'startedAt=1', 'uptime=9'], environment: [`ETCD_NAME=${name}`] }
         : {}),
       stat: [...files, ...this.#installed()].map(

@@ -2,9 +2,9 @@ import type { CommandUnknownOpts } from '@commander-js/extra-typings'
 import { describe, expect, test } from 'vitest'
 
 import { program } from '#cli/program.ts'
-import { callable } from '#cli/unknown-command.ts'
+import { leafCommands } from '#cli/unknown-command.ts'
 import { commandTraits, declaredCommands } from '#engine/command-traits.ts'
-import { wholeName } from '#session/command-options.ts'
+import { fullCommandName } from '#session/command-options.ts'
 
 function helpOf(command: CommandUnknownOpts): string {
   let text = ''
@@ -12,8 +12,8 @@ function helpOf(command: CommandUnknownOpts): string {
   return text
 }
 
-const all = callable(program('0.0.0', () => {})).map((command) => ({
-  name: wholeName(command).replace('etcd-deploy ', ''),
+const all = leafCommands(program('0.0.0', () => {})).map((command) => ({
+  name: fullCommandName(command).replace('etcd-deploy ', ''),
   command,
 }))
 
@@ -29,7 +29,7 @@ describe.each(all.map(({ name, command }) => [name, command] as const))('%s --he
 
   test('has examples of this command with valid options', () => {
     expect(examples.length).toBeGreaterThan(0)
-    const known = command.options.flatMap(({ long, short, hidden }) => (hidden ? [] : [long, short]))
+    const known = command.options.flatMap(({ long, short }) => [long, short])
     for (const example of examples) {
       expect(example.startsWith(name), example).toBe(true)
       for (const option of (example.split(/ \| | -- /)[0] ?? '').split(' ').filter((word) => /^-./.test(word)))

@@ -9,6 +9,7 @@ import { main } from '#cli/main.ts'
 import type { Connection, Host } from '#host/host.ts'
 import { streamCommand } from '#host/shell/stream.ts'
 import type { SshTarget } from '#inventory/model.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { localShell } from '../host/local-shell.ts'
 
 /** Writes an inventory of three nodes, with other values from the test. */
@@ -19,7 +20,7 @@ export function inventoryFile(more: Record<string, unknown> = {}): string {
   )
   const ssh = { user: 'deploy', agent: false, key: join(directory, 'key'), config: false }
   writeFileSync(join(directory, 'key'), '')
-  const inventory = { cluster: 'prod', version: '3.6.18', nodes, ssh, binaries: { installed: '/usr/bin' }, ...more }
+  const inventory = { cluster: 'prod', version: usualRelease, nodes, ssh, binaries: { installed: '/usr/bin' }, ...more }
   writeFileSync(join(directory, 'inventory.mjs'), `export default ${JSON.stringify(inventory)}\n`)
   return join(directory, 'inventory.mjs')
 }
@@ -59,16 +60,16 @@ export interface Told {
 
 /** Runs the command line in this process, without a terminal. `onStdout` gets all output so far, at each write. */
 export async function toldBy(args: string[], onStdout: (all: string) => void = () => {}): Promise<Told> {
-  const told = { stdout: '', stderr: '' }
+  const output = { stdout: '', stderr: '' }
   const spies = (['stdout', 'stderr'] as const).map((stream) =>
     vi.spyOn(process[stream], 'write').mockImplementation((text) => {
-      told[stream] += typeof text === 'string' ? text : Buffer.from(text).toString()
-      if (stream === 'stdout') onStdout(told.stdout)
+      output[stream] += typeof text === 'string' ? text : Buffer.from(text).toString()
+      if (stream === 'stdout') onStdout(output.stdout)
       return true
     }),
   )
   try {
-    return { code: await main(args), ...told }
+    return { code: await main(args), ...output }
   } finally {
     for (const spy of spies) spy.mockRestore()
   }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 
 import { commandGroups } from '#cli/overview.ts'
 import { program } from '#cli/program.ts'
-import { listingOf } from '#session/declare-command.ts'
+import { helpListing } from '#session/declare-command.ts'
 
 const root = program('0.0.0', () => {})
 const lines = root
@@ -18,7 +18,7 @@ test('--help lists each command once, in one line of at most 80 columns', () => 
 })
 
 test('each command declares its group and its summary', () => {
-  expect(root.commands.filter((command) => listingOf(command) === undefined).map((each) => each.name())).toEqual([])
+  expect(root.commands.filter((command) => helpListing(command) === undefined).map((each) => each.name())).toEqual([])
 })
 
 test('a command without a group is still listed', () => {

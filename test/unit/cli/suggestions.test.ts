@@ -8,6 +8,7 @@ import { storedSuggestion } from '#base/suggest.ts'
 import { readCommandLine } from '#cli/command-line.ts'
 import { program } from '#cli/program.ts'
 import { commandNames, misuse } from '../../docs/parse-call.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 // The tests on the lab also parse each suggestion that a run prints, with its real values: see run-cli.ts.
 
@@ -45,7 +46,7 @@ test.each([
   '--check --diff',
   '--limit node1 --auto-approve',
   '-o json --nope',
-  '--version 3.6.18 a b',
+  `--version ${usualRelease} a b`,
   '-i a.ts -f b.ts',
   '-f',
 ])('the hint of each command for %s parses', { timeout: 60_000 }, async (options) => {

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 
 import { issueTimes, refuseClockBefore, refuseWrongClock } from '#desired/issue-times.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { coded, type Facts } from '../../facts.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const of = cluster()
@@ -16,37 +17,32 @@ function observed(...aheadDays: number[]): ObservedState {
   }
 }
 
-test.each<[string, number[], number, RegExp | undefined]>([
+test.each<[string, number[], number, Facts | undefined]>([
   ['all clocks agree', [0, 0, 0], 365, undefined],
   ['the controller is hours ahead', [-0.2, -0.2, -0.2], 365, undefined],
   ['the controller is days ahead', [-3, -3, -3], 365, undefined],
   ['the controller is days behind', [3, 3, 3], 365, undefined],
-  [
-    'the controller is behind',
-    [400, 400, 400],
-    365,
-    /^the controller's clock is 400 days behind the clocks of the hosts$/,
-  ],
-  [
-    'the controller is ahead',
-    [-400, -400],
-    365,
-    /^the controller's clock is 400 days ahead of the clocks of the hosts$/,
-  ],
+  ['the controller is behind', [400, 400, 400], 365, coded('controller-clock-wrong', '400 days', 'behind', 'hosts')],
+  ['the controller is ahead', [-400, -400], 365, coded('controller-clock-wrong', '400 days', 'ahead', 'hosts')],
   [
     'the controller is behind the only host',
     [400],
     365,
-    /^the controller's clock is 400 days behind the clock of node1$/,
+    coded('controller-clock-wrong', '400 days', 'behind', 'node1'),
   ],
-  ['a day is too much for a certificate of one day', [1, 1, 1], 1, /^the controller's clock is 24 h 0 min behind/],
+  [
+    'a day is too much for a certificate of one day',
+    [1, 1, 1],
+    1,
+    coded('controller-clock-wrong', '24 h 0 min', 'behind'),
+  ],
   ['hours are tolerated for a certificate of one day', [0.3, 0.3, 0.3], 1, undefined],
-  ['one host is ahead', [0, 400, 0], 365, /^the clock of node2 is 400 days ahead of/],
+  ['one host is ahead', [0, 400, 0], 365, coded('host-clock-ahead', 'node2', '400 days')],
   ['one host is behind, and gets an earlier certificate', [0, 0, -400], 365, undefined],
   ['two of three hosts are behind, and get earlier certificates', [-40, -40, 0], 365, undefined],
 ])('%s', (_, aheadDays, days, expected) => {
   const check = () => refuseWrongClock(observed(...aheadDays), days)
-  if (expected !== undefined) return expect(check).toThrow(expect.objectContaining({ message: expect.stringMatching(expected) as string, exitCode: 3 })) // prettier-ignore
+  if (expected !== undefined) return expect(check).toThrow(expect.objectContaining({ ...expected, exitCode: 3 }))
   expect(check).not.toThrow()
   const { notBefore, daysFrom = notBefore } = issueTimes(observed(...aheadDays), now, days)
   const end = daysFrom.getTime() + days * dayMs

@@ -2,7 +2,8 @@ import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { ClusterPki, type PkiOptions } from '#desired/cluster-pki.ts'
+import { ClusterPki, revokingUnused } from '#desired/cluster-pki.ts'
+import type { ClusterPkiOptions } from '#desired/due-certificates.ts'
 import { isOld } from '#desired/renewal.ts'
 import { tooShortWarnings } from '#features/certificates/too-short.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -10,7 +11,7 @@ import { certificateAtClient } from '#pki/certificate-at-client.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { createPki } from '#pki/open.ts'
 import { isDueByHand } from '#pki/reissue.ts'
-import { labelOf } from '#pki/signer/request.ts'
+import { requestLabel } from '#pki/signer/request.ts'
 import { openState } from '#state/state.ts'
 import { cluster, host } from '../observe/samples.ts'
 import { temporaryFolder } from '../pki/openssl.ts'
@@ -18,7 +19,7 @@ import { temporaryFolder } from '../pki/openssl.ts'
 const of = cluster({ tls: { mode: 'mutual', clients: { app: { cn: 'app' } } } })
 const formation = { kind: 'formed', token: 't', clusterId: 'cc' } as const
 const daysAgo = (days: number): Date => new Date(Date.now() - days * 86_400_000)
-const all = 2 * of.nodes.length + 2
+const all = 3 * of.nodes.length + 2
 
 function observedNow(stopped?: string): ObservedState {
   const clock = { hostMs: Date.now(), earliestMs: Date.now(), latestMs: Date.now() }
@@ -29,7 +30,7 @@ function observedNow(stopped?: string): ObservedState {
   return { hosts: new Map(hosts) }
 }
 
-function run(options: Partial<PkiOptions> = {}): ClusterPki {
+function run(options: Partial<ClusterPkiOptions> = {}): ClusterPki {
   return new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewsOld: true, ...options })
 }
 
@@ -39,7 +40,7 @@ async function storeOf(caYears: number, leafDays: number, age: number) {
   const store = await createPki(join(temporaryFolder(), 'pki'), of.name, { ...of.tls, caYears, leafDays }, notBefore)
   await store.issue(
     run()
-      .due(store, observedNow())
+      .certificates.due(store, observedNow())
       .map((request) => ({ ...request, notBefore, days: leafDays })),
   )
   return store
@@ -58,9 +59,9 @@ test.each([
   async (caYears, days, age, count) => {
     const store = await storeOf(caYears, days, age)
     const held = store.leaf('app', 'client')?.serial
-    expect(run().due(store, observedNow())).toHaveLength(count)
+    expect(run().certificates.due(store, observedNow())).toHaveLength(count)
     await run().write(store, observedNow(), formation)
-    expect(run().due(store, observedNow())).toEqual([])
+    expect(run().certificates.due(store, observedNow())).toEqual([])
     expect(certificateAtClient(store, 'app')?.serial).toBe(held)
   },
 )
@@ -73,17 +74,23 @@ test('up renews a short revocation list once, and plan names that', async () => 
     return pki
   }
   const first = await opened()
-  expect(await first.toBeMade(store, observedNow())).toEqual([`issue ${all} certificates`, 'renew the revocation list'])
+  expect(await first.toBeMade(store, observedNow())).toEqual([
+    `issue ${all} certificates`,
+    'renew the revocation list',
+    revokingUnused,
+  ])
   await first.write(store, observedNow(), formation)
-  expect(await (await opened()).toBeMade(store, observedNow())).toEqual([])
+  expect(await (await opened()).toBeMade(store, observedNow())).toEqual([revokingUnused])
 })
 
 test('a repair renews no valid certificate, and --on only those of its members', async () => {
   const store = await storeOf(20, 365, 1)
   const repair = run()
-  expect([repair.due(store, observedNow('node2')), repair.due(store, observedNow())]).toEqual([[], []])
-  const due = run({ on: new Set(['node2']) }).due(store, observedNow())
-  expect(due.map(labelOf)).toEqual(['node2 (server)', 'node2 (peer)'])
+  expect([repair.certificates.due(store, observedNow('node2')), repair.certificates.due(store, observedNow())]).toEqual(
+    [[], []],
+  )
+  const due = run({ on: new Set(['node2']) }).certificates.due(store, observedNow())
+  expect(due.map(requestLabel)).toEqual(['node2 (server)', 'node2 (peer)', 'admin@node2 (client)'])
 })
 
 test.each([

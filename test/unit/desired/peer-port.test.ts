@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -51,15 +51,6 @@ test('members require the name only after all have it, and the warning ends then
   expect(peerPortProblems(plain, store)).toEqual([])
   await store.setPeerName('required')
   expect(seen()).toEqual([`etcd-deploy-peer-${plain.name}`, []])
-})
-
-test('earlier releases, which would drop the name, refuse such a pki/ and no other', async () => {
-  const store = await newStore()
-  const version = (): unknown =>
-    (JSON.parse(readFileSync(join(store.folder, `${store.revision}/cluster.json`), 'utf8')) as { version: 2 }).version
-  expect(version()).toBe(2)
-  await store.setPeerName('issued')
-  expect(version()).toBe(3)
 })
 
 test('no client gets the reserved name', async () => {

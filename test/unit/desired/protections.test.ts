@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { differencesBetween } from '#desired/compare-process.ts'
 import { currentSettings, pendingProtections, protectedNode } from '#desired/protections.ts'
 import type { Node } from '#inventory/model.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 type Values = Record<string, string>
@@ -17,7 +18,7 @@ const defaults = { 'auto-compaction-retention': '1h', 'feature-gates': gates, 'w
 
 /** The settings of node1 in a command that may turn on no protection. */
 function settingsOf(settings: object, running: (Values | undefined)[]): Node['settings'] {
-  const of = cluster({ version: '3.6.18', settings })
+  const of = cluster({ version: usualRelease, settings })
   const hosts = of.nodes.map(({ name }, index) => {
     const environment = running[index]
     return [name, host(of, name, { process: environment && { executable: '', upS: 1, environment } })] as const

@@ -34,8 +34,8 @@ test('a renewal skips revoked clients', async () => {
   expect(isClientRevoked(store, app)).toBe(true)
   const renewal = { kinds: new Set(['client'] as const) }
   const pki = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, renewal })
-  const due = pki.due((await pki.open()) ?? store, observed)
-  expect(due.map(({ name }) => name)).toEqual(['admin', 'other'])
+  const due = pki.certificates.due((await pki.open()) ?? store, observed)
+  expect(due.map(({ name }) => name)).toEqual(['admin', 'admin@node1', 'admin@node2', 'admin@node3', 'other'])
 })
 
 test('a new CA issues no certificate for a revoked client', async () => {
@@ -45,7 +45,7 @@ test('a new CA issues no certificate for a revoked client', async () => {
   await store.issueFrom(to)
   await store.trustOnly([to])
   expect(from).not.toBe(to)
-  const due = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).due(store, observed)
+  const due = new ClusterPki({ cluster: of, state: openState(of), emit: () => {} }).certificates.due(store, observed)
   expect(due.map(({ name, kind }) => `${name} ${kind}`)).toContain('other client')
   expect(due.map(({ name }) => name)).not.toContain('app')
 })

@@ -1,5 +1,5 @@
 import { desiredMembers } from '#desired/build-members.ts'
-import type { Formation } from '#desired/formation.ts'
+import type { BootstrapState } from '#desired/formation.ts'
 import type { DesiredState } from '#desired/state.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -8,7 +8,7 @@ import type { ObservedState } from '#observe/state.ts'
 export function desiredState(
   cluster: Cluster,
   observed: ObservedState,
-  formation: Formation,
+  formation: BootstrapState,
   { downloaded = true } = {},
 ): DesiredState {
   const members = desiredMembers({

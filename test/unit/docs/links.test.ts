@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 
 import { anchorsOf, linksOf, pages, read, root } from '../../docs/pages.ts'
 
-const all = [...pages, 'CONTRIBUTING.md', 'CHANGELOG.md', 'SECURITY.md']
+const all = [...pages, 'CONTRIBUTING.md', 'ARCHITECTURE.md', 'test/README.md', 'CHANGELOG.md', 'SECURITY.md']
 
 test.each(all)('%s: every link leads to an existing file and heading', (page) => {
   const links = linksOf(page).filter(({ text }) => !/^https?:/.test(text))

@@ -36,7 +36,9 @@ export function fewHosts(names: readonly string[], more: Partial<RunContext> = {
       probes: () => [{ name: 'word', script: { text: 'look' } }],
       observedFrom: (readings) =>
         new Map(
-          [...readings].flatMap(([name, on]) => (on.kind === 'read' ? [[name, on.outputs['word']?.stdout ?? '']] : [])),
+          [...readings].flatMap(([name, reading]) =>
+            reading.kind === 'read' ? [[name, reading.outputs['word']?.stdout ?? '']] : [],
+          ),
         ),
       prepare: () => Promise.resolve(null),
       check: () => [],

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { KeptLocks } from '#engine/kept-locks.ts'
-import { holding, takeLocks } from '#engine/locks.ts'
+import { releasingLocksAfter, takeLocks } from '#engine/locks.ts'
 import { converge } from '#engine/run.ts'
 import { fewHosts, renewing } from './few-hosts.ts'
 
@@ -11,7 +11,7 @@ function operationOn(names: string[]) {
   const context = { ...hosts.context, keptLocks }
   const part = async (among = names, work = (): Promise<void> => Promise.resolve()): Promise<void> => {
     const connections = new Map([...context.connections].filter(([name]) => among.includes(name)))
-    await holding(await takeLocks(connections, context.fence, { ...context, probes: () => [] }), work)
+    await releasingLocksAfter(await takeLocks(connections, context.fence, { ...context, probes: () => [] }), work)
   }
   return { hosts, keptLocks, context, part }
 }

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { RunEvent } from '#engine/events.ts'
-import { recordPause } from '#engine/intent.ts'
+import { recordPause } from '#engine/located-record.ts'
 import { parseOperation, type OperationRecord } from '#engine/operation.ts'
 import type { Change, Stage, Step, Provider } from '#engine/playbook.ts'
 import type { RunContext } from '#engine/run-context.ts'
@@ -48,7 +48,10 @@ describe('an operation of two stages with a pause', () => {
 
   test('writes no record on the host of a removed member, but changes it like the others', async () => {
     const all = context({ operation: true })
-    await converge(stages, provider(), { ...all, ...(all.intent && { intent: { ...all.intent, notOn: 'b' } }) })
+    await converge(stages, provider(), {
+      ...all,
+      ...(all.locatedRecord && { locatedRecord: { ...all.locatedRecord, notOn: 'b' } }),
+    })
     expect([...onHosts.keys()]).toEqual(['a'])
     expect([...words.values()]).toEqual([['both'], ['both']])
   })
@@ -97,7 +100,7 @@ describe('an operation of two stages with a pause', () => {
     expect(await recorded()).toMatchObject({ told: ['trust both'] })
     const { onHosts: isOnHosts, ...onEach } = (await recorded()) ?? {}
     expect(isOnHosts).toBe(true)
-    expect([...onHosts.values()].map(parseOperation)).toEqual([onEach, onEach])
+    expect([...onHosts.values()].map((text) => parseOperation(text))).toEqual([onEach, onEach])
   })
 
   test('does not write its record again if another run has ended or reversed it meanwhile', async () => {
@@ -264,7 +267,7 @@ function context(
     allowDowntime: given.allowDowntime === true,
     ...(given.pauses && { pauses: given.pauses }),
     ...(operation && {
-      intent: {
+      locatedRecord: {
         operation,
         local: recordFile(recordPath()),
         hostPath: '/record',
@@ -320,8 +323,8 @@ function types(): string[] {
 
 async function recordInstructions(): Promise<void> {
   // Uses the record of the run that began the operation.
-  const { intent, ...all } = context({ operation: true })
-  if (intent !== undefined) await recordPause(intent, 'trust both', all)
+  const { locatedRecord, ...all } = context({ operation: true })
+  if (locatedRecord !== undefined) await recordPause(locatedRecord, 'trust both', all)
 }
 
 async function recorded(): Promise<OperationRecord> {

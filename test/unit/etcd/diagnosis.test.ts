@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { diagnose } from '#deployed/service/diagnosis.ts'
+import { diagnoseFailedStart } from '#deployed/service/diagnosis.ts'
 
 // Messages of etcd 3.3 to 3.7, systemd and the data check in the unit.
 describe('the cause of a failed start', () => {
@@ -70,14 +70,14 @@ describe('the cause of a failed start', () => {
       'etcd-deploy: refusing to start: this member was ready once, but its data is not in /var/lib/etcd; is a file system not mounted?',
     ],
   ])('is found: %s', (reason, journal) => {
-    const found = diagnose(`ordinary line\n${journal}\n`, { name: 'node2', canBeReplaced: true })
+    const found = diagnoseFailedStart(`ordinary line\n${journal}\n`, { name: 'node2', canBeReplaced: true })
     expect(found?.reason).toMatch(reason)
     expect(found?.next).not.toBe('')
   })
 
   test('is unknown for an ordinary journal', () => {
     const ordinary = '{"level":"info","msg":"published local member to cluster through raft"}'
-    expect(diagnose(ordinary, { name: 'node2', canBeReplaced: true })).toBeUndefined()
+    expect(diagnoseFailedStart(ordinary, { name: 'node2', canBeReplaced: true })).toBeUndefined()
   })
 })
 
@@ -90,11 +90,13 @@ describe('the next step for a member whose data is not usable', () => {
   ]
 
   test.each(lost)('names its replacement while the others have quorum: %s', (journal) => {
-    expect(diagnose(journal, { name: 'node2', canBeReplaced: true })?.next).toMatch(/etcd-deploy member replace node2/)
+    expect(diagnoseFailedStart(journal, { name: 'node2', canBeReplaced: true })?.next).toMatch(
+      /etcd-deploy member replace node2/,
+    )
   })
 
   test.each(lost)('keeps the data if the others have no quorum: %s', (journal) => {
-    const next = diagnose(journal, { name: 'node2', canBeReplaced: false })?.next
+    const next = diagnoseFailedStart(journal, { name: 'node2', canBeReplaced: false })?.next
     expect(next).toMatch(/etcd-deploy recover/)
     expect(next).not.toMatch(/member replace/)
   })
@@ -104,7 +106,7 @@ test.each([
   [true, /move data/, /keep/],
   [false, /keep its data/, /move/],
 ])('a cluster ID mismatch blames the data only if the others have quorum: %s', (canBeReplaced, right, wrong) => {
-  const next = diagnose('request cluster ID mismatch', { name: 'node1', canBeReplaced })?.next
+  const next = diagnoseFailedStart('request cluster ID mismatch', { name: 'node1', canBeReplaced })?.next
   expect(next).toMatch(right)
   expect(next).not.toMatch(wrong)
 })
@@ -120,12 +122,12 @@ test.each([
   ],
 ])('the cause is found before the general one: %s', (journal, reason) => {
   const crash = `panic: x\nrejected connection: remote error: tls: bad certificate\n${journal}`
-  expect(diagnose(crash, { name: 'node2', canBeReplaced: true })?.reason).toMatch(reason)
+  expect(diagnoseFailedStart(crash, { name: 'node2', canBeReplaced: true })?.reason).toMatch(reason)
 })
 
 test.each([
   ['open sink "/var/x/a.log": open /data/logs/a.log: permission denied', 'namei -l /data/logs/a.log '],
   ['etcd may not start: permission denied', 'in the journal'],
 ])('the advice names the file that etcd may not use: %s', (journal, words) => {
-  expect(diagnose(journal, { name: 'node2', canBeReplaced: true })?.next).toContain(words)
+  expect(diagnoseFailedStart(journal, { name: 'node2', canBeReplaced: true })?.next).toContain(words)
 })

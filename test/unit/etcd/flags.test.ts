@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { type Flag, featureGates, flags, hasFlag } from '#etcd/settings/flags.ts'
+import { type Flag, featureGates, flags, hasFlag } from '#etcd/releases/flags.ts'
 
 const table = Object.entries<Flag>(flags)
 
@@ -33,9 +33,9 @@ describe('the table is consistent', () => {
     (_name, flag) => {
       const successor = flags[flag.renamedTo as keyof typeof flags] as Flag | undefined
       expect(successor).toBeDefined()
-      const firstWithout = { '3.3': '3.4.0', '3.4': '3.5.0', '3.5': '3.6.0', '3.6': '3.7.0' }[flag.until ?? '']
-      expect(firstWithout).toBeDefined()
-      expect(hasFlag(successor as Flag, firstWithout as string)).toBe(true)
+      expect(flag.until).toMatch(/^3\.\d+$/)
+      const firstWithout = `3.${Number(flag.until?.slice(2)) + 1}.0`
+      expect(hasFlag(successor as Flag, firstWithout)).toBe(true)
     },
   )
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import type { KeyEvent } from '#etcd/kv/model.ts'
-import { encode } from '#etcd/kv/protobuf.ts'
+import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
 import { authPatch, readAuthStore } from '#etcd/snapshot/auth-store.ts'
 import type { ReadBytes } from '#etcd/snapshot/bbolt-bytes.ts'
 import { combinePatches, type DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
@@ -33,7 +33,7 @@ function database(writes: readonly Write[], { bumpedTo = 0 } = {}): Buffer {
   })
   writer.bucket('lease', (add) => {
     // oxfmt-ignore
-    for (const ttlS of [30, 300, 301]) add(Buffer.of(0, 0, 0, 0, 0, 0, ttlS >> 8, ttlS), encode([[1, ttlS], [2, ttlS]]))
+    for (const ttlS of [30, 300, 301]) add(Buffer.of(0, 0, 0, 0, 0, 0, ttlS >> 8, ttlS), encodeProtobuf([[1, ttlS], [2, ttlS]]))
   })
   const file = Buffer.alloc(writer.finish())
   for (const [page, at] of pages) page.copy(file, at)

@@ -1,14 +1,22 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
-import { failuresSurvived, mayAdd, mayRemove, mayTakeDown, quorumOf, type Health, type Voter } from '#etcd/quorum.ts'
+import {
+  failuresSurvived,
+  mayAdd,
+  mayRemove,
+  mayTakeDown,
+  quorumOf,
+  type VoterHealth,
+  type Voter,
+} from '#etcd/quorum.ts'
 
-const health = fc.constantFrom<Health>('healthy', 'down', 'unknown')
+const health = fc.constantFrom<VoterHealth>('healthy', 'down', 'unknown')
 const voters = fc
   .array(health, { minLength: 1, maxLength: 9 })
   .map((all) => all.map((each, index): Voter => ({ name: `node${index + 1}`, health: each })))
 
-const three = (...all: Health[]): Voter[] => all.map((each, index) => ({ name: `node${index + 1}`, health: each }))
+const three = (...all: VoterHealth[]): Voter[] => all.map((each, index) => ({ name: `node${index + 1}`, health: each }))
 
 describe('the quorum check', () => {
   test.for([

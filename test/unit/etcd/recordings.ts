@@ -14,9 +14,9 @@ export const recordedVersions = readdirSync(folder).map((file) => file.replace(/
 
 export function recording(version: string, name: string): Recording {
   const all = JSON.parse(readFileSync(join(folder, `${version}.json`), 'utf8')) as Record<string, Recording>
-  const found = all[name]
-  if (found === undefined) throw new Error(`no recording ${name} of etcd ${version}`)
-  return found
+  const recorded = all[name]
+  if (recorded === undefined) throw new Error(`no recording ${name} of etcd ${version}`)
+  return recorded
 }
 
 export function output(version: string, name: string): string {

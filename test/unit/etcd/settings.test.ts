@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
-import { flags } from '#etcd/settings/flags.ts'
+import { flags } from '#etcd/releases/flags.ts'
 import { checkSettings, type Settings } from '#etcd/settings/settings.ts'
 
 describe('values are converted to etcd’s own form', () => {

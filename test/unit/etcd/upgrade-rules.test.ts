@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { needsFreshSnapshots, refuseStep } from '#etcd/releases/upgrade-rules.ts'
+import { isUnknownRelease } from '#etcd/releases/versions.ts'
 
 test.each([
   ['3.5.16', '3.5.37'],
@@ -44,6 +45,12 @@ test('an upgrade to another minor version needs fresh snapshots from 3.5 on', ()
   expect(needsFreshSnapshots('3.5.16', '3.5.37')).toBe(false)
   expect(needsFreshSnapshots('3.5.37', '3.6.18')).toBe(true)
   expect(needsFreshSnapshots('3.6.18', '3.7.5')).toBe(true)
+})
+
+test('no upgrade from 3.8 waits for .snap files, which that version no longer writes', () => {
+  // While 3.8 is unknown, `refuseStep` refuses each upgrade from it.
+  const waits = !isUnknownRelease('3.8.0') && needsFreshSnapshots('3.8.0', '3.9.0')
+  expect(waits, 'needsFreshSnapshots must return false from 3.8 on').toBe(false)
 })
 
 test.each([

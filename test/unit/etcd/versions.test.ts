@@ -47,6 +47,11 @@ test('versions are compared by number, not as text', () => {
   expect(minorSeries('3.10.2')).toBe('3.10')
 })
 
+test("a vendor's build counts as its release", () => {
+  expect(compareVersions('3.5.13-k3s1', 'v3.5.13')).toBe(0)
+  expect(compareVersions('3.5.13+git', '3.5.14-rc.0')).toBeLessThan(0)
+})
+
 test('pre-releases come before their release, and have its features', () => {
   const order = ['3.7.5', '3.8.0-alpha.0', '3.8.0-beta.3', '3.8.0-rc.2', '3.8.0-rc.10', '3.8.0', '3.8.1']
   expect(order.toReversed().toSorted(compareVersions)).toEqual(order)

@@ -1,14 +1,16 @@
 import { expect, test } from 'vitest'
 
 import { program } from '#cli/program.ts'
-import { callable } from '#cli/unknown-command.ts'
+import { leafCommands } from '#cli/unknown-command.ts'
 import { commandTraits } from '#engine/command-traits.ts'
-import { wholeName } from '#session/command-options.ts'
+import { fullCommandName } from '#session/command-options.ts'
 import { exempt } from '../../faults/exempt.ts'
 import { nameOf } from '../../faults/operation.ts'
 import { operations } from '../../faults/operations.ts'
 
-const commands = callable(program('0.0.0', () => {})).map((command) => wholeName(command).replace('etcd-deploy ', ''))
+const commands = leafCommands(program('0.0.0', () => {})).map((command) =>
+  fullCommandName(command).replace('etcd-deploy ', ''),
+)
 const struck = new Set(operations.map(({ command }) => command))
 
 test('every command is tested with faults or exempt with a reason', () => {

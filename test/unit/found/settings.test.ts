@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { settingsOf } from '#found/settings.ts'
+import { resolveProcessSettings } from '#found/settings.ts'
 
 interface Given {
   arguments?: string[]
@@ -38,5 +38,5 @@ test.each<[string, Given, Record<string, string>]>([
   ],
 ])('%s', async (_, given, settings) => {
   const { arguments: words = [], environment = [], config } = given
-  expect(await settingsOf({ arguments: words, environment, config, version: '3.5.21' })).toEqual(settings)
+  expect(await resolveProcessSettings({ arguments: words, environment, config, version: '3.5.21' })).toEqual(settings)
 })

@@ -15,13 +15,16 @@ import { readIdentities } from '#host/auth/identity.ts'
 import { connect } from '#host/connect.ts'
 import type { Ending } from '#host/shell/process.ts'
 import { runBlocks } from '#host/shell/run.ts'
-import type { Shell } from '#host/shell/shell.ts'
+import type { RootShell } from '#host/shell/shell.ts'
 import { ed25519Pair } from '../../instruments/ed25519-pair.ts'
 import { hostKey, passwordServer } from './ssh-server.ts'
 import { sshTarget } from './target.ts'
 
 /** A host that answers every script with these bytes, in which NONCE is replaced by the script's nonce. */
-function hostile(answer: (nonce: string) => Iterable<Uint8Array>, ending: Ending = { kind: 'exit', code: 0 }): Shell {
+function hostile(
+  answer: (nonce: string) => Iterable<Uint8Array>,
+  ending: Ending = { kind: 'exit', code: 0 },
+): RootShell {
   return {
     host: 'node1',
     target: 'me@node1:22',

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process'
 
 import type { RunOptions } from '#host/host.ts'
 import type { Ending } from '#host/shell/process.ts'
-import type { Shell } from '#host/shell/shell.ts'
+import type { RootShell } from '#host/shell/shell.ts'
 import { rootShell } from '#host/shell/sudo/beside.ts'
 import { isInstalled } from '../../installed.ts'
 import type { RecordingSudo } from './recording-sudo.ts'
@@ -19,7 +19,7 @@ export interface LocalLogin {
 }
 
 /** Runs the same scripts as on hosts, but in a local shell. */
-export function localShell({ interpreter = 'sh', profile = ':', sudo }: LocalLogin = {}): Shell {
+export function localShell({ interpreter = 'sh', profile = ':', sudo }: LocalLogin = {}): RootShell {
   return {
     host: 'here',
     target: 'me@here:0',

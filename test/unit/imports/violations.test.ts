@@ -4,6 +4,7 @@ import { importsIn } from '../../imports/read.ts'
 import { violations } from '../../imports/violations.ts'
 
 const onlyApi = "a feature imports another only through that one's api.ts"
+const onlyPackage = 'users copy it, so it imports only etcd-deploy'
 
 test.for([
   ['src/steps/a.ts', "import { b } from '../session/b.ts'", 'steps may not import it'],
@@ -29,8 +30,9 @@ test.for([
   ['src/features/a/a.ts', "import { openState } from '../../state/state.ts'", 'features may import only its types'],
   ['src/session/a.ts', "import { recordFile } from '../state/record-file.ts'", 'session may not import it'],
   ['src/session/a.ts', "import { b } from '../pki/open.ts'", 'only src/state opens stored state: use session.state'],
-  ['playbooks/a.ts', "import { b } from '../src/steps/b.ts'", 'a playbook imports only etcd-deploy'],
-  ['docs/examples/a.ts', "import { join } from 'node:path'", 'a playbook imports only etcd-deploy'],
+  ['playbooks/a.ts', "import { b } from '#session/b.ts'", 'a playbook imports only etcd-deploy, features and steps'],
+  ['playbooks/up.ts', "import { b } from '#steps/b.ts'", onlyPackage],
+  ['docs/examples/a.ts', "import { join } from 'node:path'", onlyPackage],
 ] as const)('refuses in %s: %s', ([file, text, rule]) => {
   expect(check({ [file]: text }).map((line) => line.replace(/^.*?: /, ''))).toEqual([rule])
 })
@@ -47,10 +49,11 @@ test.for([
   ['src/features/a/a.ts', "import { b } from '../b/api.ts'"],
   ['src/features/a/inner/a.ts', "import { b } from '../b.ts'"],
   ['src/features/all.ts', "import { b } from './b/feature.ts'"],
-  ['src/api/a.ts', "export { b } from '../features/b/steps.ts'"],
+  ['src/index.ts', "export { b } from './features/b/steps.ts'"],
   ['src/state/a.ts', "import { openPki } from '../pki/open.ts'"],
   ['src/features/a/a.ts', "import type { AdoptedPki } from '../../pki/open.ts'"],
-  ['playbooks/a.ts', "import { stage } from 'etcd-deploy'"],
+  ['playbooks/up.ts', "import { stage } from 'etcd-deploy'"],
+  ['playbooks/a.ts', "import { b } from '#features/b/steps.ts'"],
 ] as const)('allows in %s: %s', ([file, text]) => {
   expect(check({ [file]: text })).toEqual([])
 })

@@ -57,7 +57,8 @@ export async function fakeEtcd(faults: Faults): Promise<FakeEtcd> {
 
   function range(member: string, request: Buffer): Buffer {
     const asked = decode(request)
-    const [from, end] = [bytesOf(asked, 1).toString(), bytesOf(asked, 2).toString()]
+    const from = bytesOf(asked, 1).toString()
+    const end = bytesOf(asked, 2).toString()
     const limit = numberOf(asked, 3)
     const names = [...keys.keys()].filter((key) => (end === '' ? key === from : key >= from && key < end)).toSorted()
     const kvs = names.flatMap((key) => {
@@ -76,14 +77,15 @@ export async function fakeEtcd(faults: Faults): Promise<FakeEtcd> {
     const after = numberOf(decode(bytesOf(asked, 1)), 6)
     const done = await put(member, bytesOf(decode(bytesOf(asked, 2)), 2), after)
     if (typeof done === 'string') return done
-    const found = range(member, bytesOf(decode(allBytesOf(asked, 3)[0] ?? Buffer.alloc(0)), 1))
-    return encode([1, headerOf(member)], [2, done], [3, encode([done ? 2 : 1, done ? Buffer.alloc(0) : found])])
+    const rangeResponse = range(member, bytesOf(decode(allBytesOf(asked, 3)[0] ?? Buffer.alloc(0)), 1))
+    return encode([1, headerOf(member)], [2, done], [3, encode([done ? 2 : 1, done ? Buffer.alloc(0) : rangeResponse])])
   }
 
   /** Writes only if the last change of the key has the revision `after`. Without `after` it always writes. */
   async function put(member: string, request: Buffer, after?: number): Promise<boolean | 'mute' | 'refuse'> {
     const asked = decode(request)
-    const [key, value] = [bytesOf(asked, 1).toString(), bytesOf(asked, 2)]
+    const key = bytesOf(asked, 1).toString()
+    const value = bytesOf(asked, 2)
     seen.puts++
     const fault = faults.put?.({ member, key, value: value.toString(), count: seen.puts })
     if (fault === 'late') await sleep(1500)

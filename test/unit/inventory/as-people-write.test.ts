@@ -10,6 +10,7 @@ import type { Move } from '#inventory/move.ts'
 import { editInventory, type Edited } from '#inventory/source/edit.ts'
 import { moveEdits } from '#inventory/source/move-edits.ts'
 import { tryInventory } from '#inventory/trial.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { endpointsOf, moveBy, moveTo } from './moves.ts'
 
 beforeEach(() => {
@@ -35,7 +36,7 @@ const edited: [string, (cluster: Cluster) => Move, string][] = [
 import { defineInventory } from 'etcd-deploy'
 
 export default defineInventory({
-  cluster: 'prod',   version: '3.6.18', /* not '10.0.0.2' */
+  cluster: 'prod',   version: '${usualRelease}', /* not '10.0.0.2' */
   nodes: {                                   // a record: names are unique, edits are exact
     node1: { address: '10.0.0.1' },
     node2: { address: ⟦'10.0.0.2'→'10.0.0.9'⟧, }, // '10.0.0.2'
@@ -49,7 +50,7 @@ export default defineInventory({
     toNewAddress,
     `export default {\r
 \tcluster: "prod",\r
-\tversion: "3.6.18",\r
+\tversion: "${usualRelease}",\r
 \tnodes: {\r
 \t\tnode1: { address: "10.0.0.1" },\r
 \t\t"node2": {\r
@@ -75,7 +76,7 @@ const nodes = {
   node2,
 } satisfies Inventory['nodes']
 
-const inventory = { cluster: 'prod', version: '3.6.18', nodes } satisfies Inventory
+const inventory = { cluster: 'prod', version: '${usualRelease}', nodes } satisfies Inventory
 export default inventory
 `,
   ],
@@ -85,7 +86,7 @@ export default inventory
     `const ips = ['10.0.0.1', '10.0.0.3']
 const second = ⟦'10.0.0.2'→'10.0.0.9'⟧
 export default {
-  cluster: 'prod', version: '3.6.18',
+  cluster: 'prod', version: '${usualRelease}',
   nodes: { node1: { address: ips[0]! }, node2: { address: second, ssh: { host: second } }, node3: { address: ips[1]! } },
 }`,
   ],
@@ -100,7 +101,7 @@ export default { ...common, nodes: { ...others, node2: { ...others.node1, addres
     'beside addresses from the environment',
     toNewAddress,
     `export default {
-  cluster: process.env.CLUSTER ?? 'prod', version: '3.6.18',
+  cluster: process.env.CLUSTER ?? 'prod', version: '${usualRelease}',
   nodes: { node1: { address: process.env.NODE1_IP || '10.0.0.1' }, node2: { address: ⟦'10.0.0.2'→'10.0.0.9'⟧ } },
 }`,
   ],
@@ -109,7 +110,7 @@ export default { ...common, nodes: { ...others, node2: { ...others.node1, addres
     toNewPorts,
     `export default {
     cluster: 'prod',
-    version: '3.6.18',
+    version: '${usualRelease}',
     nodes: {
         node2: {
             address: '10.0.0.2',
@@ -125,13 +126,13 @@ export default { ...common, nodes: { ...others, node2: { ...others.node1, addres
   [
     'new ports, on one line',
     toNewPorts,
-    `export default { cluster: 'prod', version: '3.6.18', nodes: { node2: { address: '10.0.0.2'⟦→, peer: { port: 2480 }, client: { port: 2479 }⟧ } } }`,
+    `export default { cluster: 'prod', version: '${usualRelease}', nodes: { node2: { address: '10.0.0.2'⟦→, peer: { port: 2480 }, client: { port: 2479 }⟧ } } }`,
   ],
   [
     'one changed port and one new one',
     toNewPorts,
     `const clientPort = ⟦12379→2479⟧
-export default { cluster: 'prod', version: '3.6.18', nodes: { node2: { address: '10.0.0.2', client: { port: clientPort },⟦→ peer: { port: 2480 },⟧ } } }`,
+export default { cluster: 'prod', version: '${usualRelease}', nodes: { node2: { address: '10.0.0.2', client: { port: clientPort },⟦→ peer: { port: 2480 },⟧ } } }`,
   ],
   [
     'a separate peer address',
@@ -140,14 +141,14 @@ export default { cluster: 'prod', version: '3.6.18', nodes: { node2: { address: 
   const site = 'not the inventory'
   console.assert(site.length > 0)
 }
-export default { cluster: 'prod', version: '3.6.18', nodes: {
+export default { cluster: 'prod', version: '${usualRelease}', nodes: {
   node2: { address: '10.0.0.2', sans: ['10.0.0.2']⟦→, peer: { address: '10.1.0.2' }⟧ }, node1: { address: '10.0.0.1' } } }`,
   ],
   [
     'JSON',
     toNewPorts,
     `export default {
-  "cluster": "prod", "version": "3.6.18",
+  "cluster": "prod", "version": "${usualRelease}",
   "nodes": {
     "node2": {
       "address": "10.0.0.2"⟦→,⟧⟦→
@@ -171,7 +172,7 @@ test.each(edited)('edits only the address or port: %s', async (_, move, marked) 
   expect(readdirSync(join(file, '..')).toSorted()).toEqual(['inventory.ts', 'site'])
 })
 
-const head = `cluster: 'prod', version: '3.6.18'`
+const head = `cluster: 'prod', version: '${usualRelease}'`
 
 test.each([
   [
@@ -236,7 +237,7 @@ async function tried(
   mkdirSync(join(folder, 'site'))
   writeFileSync(
     join(folder, 'site/common.ts'),
-    `export const common = { cluster: 'prod', version: '3.6.18' }
+    `export const common = { cluster: 'prod', version: '${usualRelease}' }
 export const second = '10.0.0.2'
 export const others = { node1: { address: '10.0.0.1', settings: { 'snapshot-count': 5000 } } }
 export const all = { ...others, node2: { address: second } }

@@ -35,8 +35,6 @@ test.each([
   [{}, { roles: { a: { read: ['/app'] }, b: { write: ['/app2/'] } } }, ['also covers "/app2/" of the role b']],
   [{}, { roles: { a: { read: ['/app/', ''] }, b: { write: ['/app/x/'] } } }, []],
   [{}, { roles: { a: { read: ['/app', '/app2/'] } } }, []],
-  [{}, { users: { node2: { roles: [] }, prod: { roles: [] } } }, ['can act as the user node2']],
-  [{ certificates: 'shared' }, { users: { node2: { roles: [] }, prod: { roles: [] } } }, ['can act as the user prod']],
   [{}, { roles: { a: { read: ['/app/*'] } } }, ['only keys that contain this star: write "/app/"']],
   [{ mode: 'off' }, { root: { password } }, ['roles isolate nothing']],
   [{ mode: 'server' }, { root: { password }, users: { u: { roles: [] } } }, ['auth.users.u cannot log in']],

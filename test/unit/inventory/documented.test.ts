@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { allPlaces } from '#inventory/schema-keys.ts'
+import { allValidPaths } from '#inventory/schema-keys.ts'
 import { minimal, resolved } from './samples.ts'
 
 const text = readFileSync(new URL('../../../docs/inventory.md', import.meta.url), 'utf8')
@@ -24,7 +24,7 @@ function asDocumented(place: string): string {
     .replace(/^.*\.(password|passphrase)\.(env|file)$/, 'SECRET.$2')
 }
 
-const places = [...new Set(allPlaces().map(asDocumented))]
+const places = [...new Set(allValidPaths().map(asDocumented))]
 
 test.each(places)('%s is in docs/inventory.md', (place) => {
   expect(documented).toContain(place)

@@ -2,13 +2,14 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { DeployErrors } from '#base/errors.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { runs } from '../../long-run.ts'
 import { resolved } from './samples.ts'
 
 /** An inventory with every key, so that random changes test every rule. */
 const whole = {
   cluster: 'prod',
-  version: '3.6.18',
+  version: usualRelease,
   nodes: {
     node1: { address: '10.0.0.1', sans: ['a.example.com'], settings: { 'heartbeat-interval': 50 } },
     node2: {

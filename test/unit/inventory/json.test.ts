@@ -39,6 +39,24 @@ test('an inventory.json of another program does not hide the inventory above', a
   expect((await openInventory(undefined, { cwd: join(folder, 'ansible'), connects: false })).file).toBe(file)
 })
 
+test('an empty inventory.json is named, and the inventory above is not used', async () => {
+  write(minimal())
+  mkdirSync(join(folder, 'below'))
+  writeFileSync(join(folder, 'below/inventory.json'), '')
+  await expect(loadInventory(undefined, { cwd: join(folder, 'below') })).rejects.toMatchObject({
+    exitCode: 2,
+    message: expect.stringContaining(join(folder, 'below/inventory.json')) as string,
+  })
+})
+
+test('the name may be in capitals', async () => {
+  file = join(folder, 'INVENTORY.JSON')
+  write(minimal())
+  const { cluster, source } = await openInventory(file, { connects: false })
+  expect(cluster).toMatchObject({ name: 'prod', file })
+  expect(linesOf(await source())(['nodes', 'node2', 'address'])).toBe(9)
+})
+
 test('an inventory module in the same directory comes first, because it may read the JSON', async () => {
   write(minimal({ cluster: 'json' }))
   writeFileSync(join(folder, 'etcd-deploy.config.mjs'), `export default ${JSON.stringify(minimal())}`)
@@ -72,26 +90,30 @@ test.each([
   await expect(loadInventory(file)).rejects.toMatchObject({ next: [next] })
 })
 
-test('commands print their edits instead of making them', async () => {
-  write(minimal())
-  const before = readFileSync(file, 'utf8')
-  const events: RunEvent[] = []
-  const session = {
-    cluster: await loadInventory(file, { connects: false }),
-    emit: (event: RunEvent) => void events.push(event),
-    ask: { confirm: never, typed: never, text: never, secret: never },
-  }
-  const edits = [{ path: ['version'], from: '3.6.18', to: '3.7.5' }]
-  expect(await editInventoryFile(session, edits)).toEqual({ kind: 'computed' })
-  expect(events).toEqual([
-    {
-      type: 'warning',
-      message: `${file} was not edited: the program that generates it would undo the edit; change its input`,
-      next: [`set version: '3.7.5' (now '3.6.18')`],
-    },
-  ])
-  expect(readFileSync(file, 'utf8')).toBe(before)
-})
+test.each(['inventory.json', 'INVENTORY.JSON'])(
+  'commands print their edits of %s instead of making them',
+  async (name) => {
+    file = join(folder, name)
+    write(minimal())
+    const before = readFileSync(file, 'utf8')
+    const events: RunEvent[] = []
+    const session = {
+      cluster: await loadInventory(file, { connects: false }),
+      emit: (event: RunEvent) => void events.push(event),
+      ask: { confirm: never, typed: never, text: never, secret: never },
+    }
+    const edits = [{ path: ['version'], from: '3.6.18', to: '3.7.5' }]
+    expect(await editInventoryFile(session, edits)).toEqual({ kind: 'computed' })
+    expect(events).toEqual([
+      {
+        type: 'warning',
+        message: `${file} was not edited: the program that generates it would undo the edit; change its input`,
+        next: [`set version: '3.7.5' (now '3.6.18')`],
+      },
+    ])
+    expect(readFileSync(file, 'utf8')).toBe(before)
+  },
+)
 
 function never(): Promise<never> {
   throw new Error('no question is expected')

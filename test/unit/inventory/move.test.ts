@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import type { Endpoints } from '#inventory/model.ts'
-import { placesOf, sameEndpoints, wished, type Wish } from '#inventory/move.ts'
+import { sshTargetsDuringMove, sameEndpoints, endpointsAfterMove, type RequestedMove } from '#inventory/move.ts'
 import { minimal, resolved } from './samples.ts'
 
 /** A resolved node. */
@@ -16,7 +16,7 @@ function endpointsOf(options: Record<string, unknown>): Endpoints {
   return { peer, client }
 }
 
-test.each<[string, Record<string, unknown>, Omit<Wish, 'node'>, Record<string, unknown>]>([
+test.each<[string, Record<string, unknown>, Omit<RequestedMove, 'node'>, Record<string, unknown>]>([
   ['an address', { address: '10.0.0.2' }, { address: '10.0.0.9' }, { address: '10.0.0.9' }],
   ['IPv4 to IPv6', { address: '10.0.0.2' }, { address: 'fd00::9' }, { address: 'fd00::9' }],
   [
@@ -73,12 +73,12 @@ test.each<[string, Record<string, unknown>, Omit<Wish, 'node'>, Record<string, u
     { peer: { address: '10.0.0.9' }, client: { address: '192.168.0.9' } },
   ],
 ])('computes the new endpoints: %s', (_, before, wish, after) => {
-  expect(wished(endpointsOf(before), { node: 'node1', ...wish })).toEqual(endpointsOf(after))
+  expect(endpointsAfterMove(endpointsOf(before), { node: 'node1', ...wish })).toEqual(endpointsOf(after))
 })
 
 test('a member with two addresses requires --peer or --client', () => {
   const two = endpointsOf({ peer: { address: '10.0.0.2' }, client: { address: '192.168.0.2' } })
-  expect(() => wished(two, { node: 'node1', address: '10.0.0.9' })).toThrow(
+  expect(() => endpointsAfterMove(two, { node: 'node1', address: '10.0.0.9' })).toThrow(
     /different addresses for peers .* and clients/,
   )
 })
@@ -97,7 +97,7 @@ test('SSH tries the address of the inventory first, then the other one, or only 
     to: endpointsOf({ address: '10.0.0.9' }),
   }
   const hosts = (options: Record<string, unknown>): string[] =>
-    placesOf(node(options).ssh, move).map(({ host }) => host)
+    sshTargetsDuringMove(node(options).ssh, move).map(({ host }) => host)
   expect(hosts({ address: '10.0.0.2' })).toEqual(['10.0.0.2', '10.0.0.9'])
   expect(hosts({ address: '10.0.0.9' })).toEqual(['10.0.0.9', '10.0.0.2'])
   expect(hosts({ address: '10.0.0.2', ssh: { host: '10.0.0.9' } })).toEqual(['10.0.0.9', '10.0.0.2'])

@@ -1,9 +1,9 @@
 import type { Cluster, Endpoints } from '#inventory/model.ts'
-import { wished, type Move } from '#inventory/move.ts'
+import { endpointsAfterMove, type Move } from '#inventory/move.ts'
 
 /** The move of a member to another address, in all places that have the old one. */
 export function moveTo(cluster: Cluster, node: string, old: string, next: string): Move {
-  return moveBy(cluster, node, (from) => wished(from, { node, replace: new Map([[old, next]]) }))
+  return moveBy(cluster, node, (from) => endpointsAfterMove(from, { node, replace: new Map([[old, next]]) }))
 }
 
 export function moveBy(cluster: Cluster, node: string, change: (from: Endpoints) => Endpoints): Move {

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { SshTarget } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import type { Surroundings } from '#inventory/ssh.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { minimal, resolved, withNode } from './samples.ts'
 
 const second = (node: Record<string, unknown>, parts: Record<string, unknown> = {}) => {
@@ -20,7 +21,7 @@ test('the smallest inventory gets every default', () => {
   const cluster = resolved(minimal())
   expect(cluster).toMatchObject({
     name: 'prod',
-    version: '3.6.18',
+    version: usualRelease,
     binaries: { kind: 'official' },
     tls: {
       mode: 'mutual',

@@ -2,15 +2,16 @@ import { expect } from 'vitest'
 
 import { DeployErrors } from '#base/errors.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { examineInventory, refusal } from '#inventory/resolve.ts'
+import { examineInventory, inventoryRefusal } from '#inventory/resolve.ts'
 import type { Surroundings } from '#inventory/ssh.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 type Parts = Record<string, unknown>
 
 /** The smallest inventory with three members. */
 export function minimal(parts: Parts = {}): Parts {
   const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.3' } }
-  return { cluster: 'prod', version: '3.6.18', nodes, ...parts }
+  return { cluster: 'prod', version: usualRelease, nodes, ...parts }
 }
 
 /** `minimal` with another `node2`. */
@@ -30,7 +31,7 @@ const surroundings: Surroundings = {
 export function resolved(raw: unknown, around: Partial<Surroundings & { connects: boolean }> = {}): Cluster {
   const examined = examineInventory(raw, { connects: false, ...surroundings, ...around })
   if (examined.kind === 'right') return examined.cluster
-  throw refusal(around.file ?? surroundings.file, examined.problems, () => undefined)
+  throw inventoryRefusal(around.file ?? surroundings.file, examined.problems, () => undefined)
 }
 
 /** Returns the messages of all problems; none if the inventory is valid. */

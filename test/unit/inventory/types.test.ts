@@ -5,6 +5,7 @@ import type * as Written from '#inventory/define.ts'
 import type { schema } from '#inventory/schema.ts'
 import { defineInventory } from '../../../src/index.ts'
 import type { Inventory } from '../../../src/index.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 test('the schema and the public type accept the same inventories', () => {
   expectTypeOf<z.input<typeof schema>>().toEqualTypeOf<Inventory>()
@@ -42,7 +43,7 @@ test('no key of a converted section is forgotten', () => {
 })
 
 test('the compiler rejects the same mistakes as the loader', () => {
-  const rest = { cluster: 'a', version: '3.6.18', nodes: {} }
+  const rest = { cluster: 'a', version: usualRelease, nodes: {} }
   // @ts-expect-error a mistyped key
   defineInventory({ ...rest, nodes: { node1: { adress: '10.0.0.1' } } })
   // @ts-expect-error a literal secret

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { afterRestore, keyProblems, unplannedRestarts, type Data } from '../../life/model.ts'
 
 const revisions = { saved: 10, later: 11, new: 1e9 + 20 }
@@ -7,7 +8,7 @@ const data: Data = {
   writes: Object.entries(revisions).map(([key, revision]) => ({ key, revision })),
   dropped: [],
   leases: Object.values(revisions).map((revision, id) => ({ id, revision })),
-  snapshots: Object.entries(revisions).map(([file, revision]) => ({ file, revision, version: '3.6.18' })),
+  snapshots: Object.entries(revisions).map(([file, revision]) => ({ file, revision, version: usualRelease })),
 }
 const restore = { revision: 10, isExact: true }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { seededRandom } from '../../instruments/seeded.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { declaredNames, kindOf } from '../../life/commands.ts'
 import { secretsOf, type Model } from '../../life/model.ts'
 import { exempt, moves } from '../../life/moves.ts'
@@ -8,7 +9,7 @@ import { drawStep, tallyText, type Step, type Success } from '../../life/step.ts
 
 const played = moves.flatMap(({ commands }) => Object.keys(commands))
 const model: Model = {
-  inventory: { cluster: 'test', version: '3.6.18', nodes: { node1: {}, node2: {}, node3: {} } },
+  inventory: { cluster: 'test', version: usualRelease, nodes: { node1: {}, node2: {}, node3: {} } },
   secrets: secretsOf(0),
   replacedPasswords: [],
   revoked: [],

@@ -41,8 +41,8 @@ export async function deploy(of: Cluster, clusterId = 'cc'): Promise<Deployed> {
   const clock = { hostMs: now, earliestMs: now, latestMs: now }
   const hosts = new Map(
     of.nodes.map(({ name, peer }): [string, ReachedHost] => {
-      const on = host(of, name, { clock, formed, addresses: [{ address: peer.address, device: 'eth0' }] })
-      return [name, { ...on, etcd: on.etcd && { ...on.etcd, clusterId } }]
+      const hostState = host(of, name, { clock, formed, addresses: [{ address: peer.address, device: 'eth0' }] })
+      return [name, { ...hostState, etcd: hostState.etcd && { ...hostState.etcd, clusterId } }]
     }),
   )
   const formation = { kind: 'formed', token: 't', clusterId } as const
@@ -76,11 +76,11 @@ export async function deploy(of: Cluster, clusterId = 'cc'): Promise<Deployed> {
 
 /** Replaces the text of a file on one host, or deletes the file. */
 export function withFile({ hosts }: Deployed, name: string, path: string, text: string | undefined): Deployed {
-  const on = hosts.get(name) as ReachedHost
-  const files = new Map(on.files)
+  const hostState = hosts.get(name) as ReachedHost
+  const files = new Map(hostState.files)
   if (text === undefined) files.delete(path)
   else files.set(path, onceInstalled(textFile(path, text, rights)))
-  return { hosts: new Map(hosts).set(name, { ...on, files }) }
+  return { hosts: new Map(hosts).set(name, { ...hostState, files }) }
 }
 
 const rights = { mode: 0o700, owner: 'etcd', group: 'etcd' }

@@ -6,6 +6,8 @@ import type { Cluster } from '#inventory/model.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { ObservedFile, ObservedHost, ObservedState } from '#observe/state.ts'
 import { membershipProblems } from '#preflight/members/membership.ts'
+import { errorJson } from '#ui/errors.ts'
+import { coded, type Facts } from '../../facts.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, etcd, host, memberEntries } from './samples.ts'
 
@@ -27,31 +29,25 @@ function observed(answers: Record<string, [name: string, id: string]>, members: 
 
 const [one, two, three_] = ['10.0.0.1', '10.0.0.2', '10.0.0.3']
 
-test.each<[string, Cluster, ObservedState, string[]]>([
+test.each<[string, Cluster, ObservedState, [Facts, ...string[]]]>([
   [
     'a node has the address of a member that the inventory lacks',
     inventory({ node1: three_, node2: two }),
     observed({ node1: ['node3', 'c3'], node2: ['node2', 'b2'] }),
-    [
-      'the name node1 and the address 10.0.0.3 belong to two members',
-      'correct the address of node1: etcd has it at 10.0.0.1',
-    ],
+    [coded('address-of-another', 'node1', three_), 'correct the address of node1: etcd has it at 10.0.0.1'],
   ],
   [
     'two nodes have each other’s address',
     inventory({ node1: two, node2: one, node3: three_ }),
     observed({ node1: ['node2', 'b2'], node2: ['node1', 'a1'], node3: ['node3', 'c3'] }),
-    [
-      'the name node1 and the address 10.0.0.2 belong to two members',
-      'correct the address of node1: etcd has it at 10.0.0.1',
-    ],
+    [coded('address-of-another', 'node1', two), 'correct the address of node1: etcd has it at 10.0.0.1'],
   ],
   [
     'two nodes have each other’s address, but SSH reaches their own hosts',
     inventory({ node1: two, node2: one, node3: three_ }),
     observed({ node1: ['node1', 'a1'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
     [
-      'etcd knows node1 at http://10.0.0.1:2380, the inventory says http://10.0.0.2:2380',
+      coded('address-differs', 'node1', 'http://10.0.0.1:2380', 'http://10.0.0.2:2380'),
       'correct the address of node1: 10.0.0.2 is the address of node2',
     ],
   ],
@@ -59,7 +55,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
     'SSH for one node leads to the host of another',
     of,
     observed({ node1: ['node3', 'c3'], node2: ['node2', 'b2'], node3: ['node3', 'c3'] }),
-    ['SSH for node1 leads to the host of another member, node3', 'correct ssh.host of node1, or its address'],
+    [coded('host-of-another', 'node1', 'node3'), 'correct ssh.host of node1, or its address'],
   ],
   [
     'a dead member beside its replacement of the same name',
@@ -68,10 +64,7 @@ test.each<[string, Cluster, ObservedState, string[]]>([
       ...three,
       { id: 'd4', name: 'node3', peerUrls: ['http://10.0.0.4:2380'], clientUrls: [], isLearner: false },
     ]),
-    [
-      'etcd has another member named node3, which the inventory does not have',
-      'if node3 (10.0.0.3:2380) is dead: etcd-deploy member remove c3',
-    ],
+    [coded('member-not-in-inventory', 'node3'), 'if node3 (10.0.0.3:2380) is dead: etcd-deploy member remove c3'],
   ],
   [
     'a host runs a copy of another member’s data',
@@ -81,18 +74,17 @@ test.each<[string, Cluster, ObservedState, string[]]>([
       three.map((member) => (member.id === 'a1' ? { ...member, name: 'node3' } : member)),
     ),
     [
-      "node3 has a copy of node1's data, and runs as that member",
+      coded('data-copied', 'node3', 'node1'),
       'etcd-deploy exec --sudo --on node3 -- systemctl stop etcd',
       'writes stop during this restart: etcd-deploy exec --sudo --on node1 -- systemctl restart etcd',
       'etcd-deploy member replace node3',
     ],
   ],
-])('%s', (_, wrong, from, [message, ...next]) => {
+])('%s', (_, wrong, from, [facts, ...next]) => {
   const found = errorsOf(membershipProblems(wrong, from))
   expect(found.every(({ exitCode }) => exitCode === 3)).toBe(true)
-  const error =
-    found.find((each) => each.message === message) ?? expect.fail(found.map((each) => each.message).join('\n'))
-  expect(error.next.slice(0, next.length)).toEqual(next)
+  const withFirstAdvice = found.map((error) => ({ ...errorJson(error), next: error.next.slice(0, next.length) }))
+  expect(withFirstAdvice).toContainEqual(expect.objectContaining({ ...facts, next }))
 })
 
 test('without quorum, nothing is written to a host that has the member of another node', () => {
@@ -107,9 +99,9 @@ test('without quorum, nothing is written to a host that has the member of anothe
     hosts: new Map([['node1', host(of, 'node1', { process: undefined, etcd: undefined, files })]]),
   }
   const wrong = inventory({ node1: three_, node2: two })
-  const message = 'the host that answers has the member node3, not node1'
-  expect(errorsOf(membershipProblems(wrong, from))).toMatchObject([{ host: 'node1', message, exitCode: 3 }])
-  expect(errorsOf(targetProblems(wrong, from, new Set(['node1'])))).toMatchObject([{ message }])
+  const facts = coded('host-of-another', 'node3', 'node1')
+  expect(errorsOf(membershipProblems(wrong, from))).toMatchObject([{ ...facts, host: 'node1', exitCode: 3 }])
+  expect(errorsOf(targetProblems(wrong, from, new Set(['node1'])))).toMatchObject([facts])
   expect(targetProblems(wrong, from, new Set(['node2']))).toEqual([])
 })
 

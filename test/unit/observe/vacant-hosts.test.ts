@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
 import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
+import { coded } from '../../facts.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from './samples.ts'
 
 const of = cluster()
@@ -28,7 +29,7 @@ test('a wrong address leads to a host without a member, while the member runs el
   expect(vacantHostProblem(wrong, found!, 'or …').error).toMatchObject({
     host: 'node1',
     exitCode: 3,
-    message: 'the host that answers has no data of node1: etcd has this member at http://10.0.0.1:2380',
+    ...coded('host-without-data', 'node1', 'http://10.0.0.1:2380'),
   })
 })
 

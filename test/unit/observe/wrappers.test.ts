@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { managedHeader } from '#deployed/service/unit.ts'
 import { onceInstalled, textFile } from '#desired/file.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { wrapperPlaces } from '#observe/wrappers.ts'
+import { wrapperPaths } from '#observe/wrappers.ts'
 import { cluster, host } from './samples.ts'
 
 const rhel = { sudoPath: ['/sbin', '/bin', '/usr/sbin', '/usr/bin'] }
@@ -44,5 +44,5 @@ test.each<[string, Partial<ReachedHost>, Record<string, unknown>, string[]]>([
   ['Fedora CoreOS', { ...flatcar, links: new Map([['/usr/local', '/var/usrlocal']]) }, {}, ['/usr/local/bin']],
 ])('the places of the wrapper on %s', (_, parts, inventory, folders) => {
   const of = cluster(inventory)
-  expect(wrapperPlaces(of, host(of, 'node1', parts), 'etcdctl')).toEqual(folders.map((folder) => `${folder}/etcdctl`))
+  expect(wrapperPaths(of, host(of, 'node1', parts), 'etcdctl')).toEqual(folders.map((folder) => `${folder}/etcdctl`))
 })

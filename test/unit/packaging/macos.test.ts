@@ -8,6 +8,7 @@ import { init } from '#features/cluster/init/command.ts'
 import { loadInventory } from '#inventory/load.ts'
 import { refuseUnsafe } from '#pki/access.ts'
 import { publish } from '#pki/publish.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 test('pki/ stays usable after the Finder has shown it', () => {
   const root = mkdtempSync(join(tmpdir(), 'pki-'))
@@ -27,8 +28,8 @@ test('two names of the same file are not mistaken for another run', async () => 
   const parent = mkdtempSync(join(tmpdir(), 'pki-'))
   // Like App.crt and app.crt on macOS, these are one file on every system.
   const files = { 'client/app.crt': 'one', 'client/./app.crt': 'another' }
-  await expect(publish(parent, '2', files)).rejects.toThrow(/only in upper and lower case.*app\.crt/)
-  expect(readdirSync(parent)).toEqual([])
+  await expect(publish(parent, '2', files, parent)).rejects.toThrow(/only in upper and lower case.*app\.crt/)
+  expect(readdirSync(parent)).toEqual(['.gitignore'])
 })
 
 test('init keeps a relative path right if the inventory is behind a link, as in /tmp', async () => {
@@ -40,7 +41,7 @@ test('init keeps a relative path right if the inventory is behind a link, as in 
   const options = {
     inventory,
     cluster: 'prod',
-    etcd: '3.6.18',
+    etcd: usualRelease,
     nodes: '10.0.0.1',
     sshKey: relative('.', key),
     try: false,

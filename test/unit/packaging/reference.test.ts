@@ -4,8 +4,8 @@ import { Command } from '@commander-js/extra-typings'
 import { expect, test } from 'vitest'
 
 import { program } from '#cli/program.ts'
-import { callable } from '#cli/unknown-command.ts'
-import { withExamples, wholeName } from '#session/command-options.ts'
+import { leafCommands } from '#cli/unknown-command.ts'
+import { withExamples, fullCommandName } from '#session/command-options.ts'
 import { referenceOf } from '../../../packaging/reference/commands.ts'
 import { manPagesOf } from '../../../packaging/reference/man.ts'
 import { markdownOf } from '../../../packaging/reference/markdown.ts'
@@ -19,7 +19,7 @@ test('docs/commands.md is up to date; if not, run: npm run reference', () => {
   expect(readFileSync(new URL('../../../docs/commands.md', import.meta.url), 'utf8')).toBe(markdownOf(reference))
 })
 
-test.each(callable(root).map((command) => [wholeName(command), command] as const))(
+test.each(leafCommands(root).map((command) => [fullCommandName(command), command] as const))(
   '%s is in the reference and in a man page, with all its options',
   (whole, command) => {
     const [, ...words] = whole.split(' ')
@@ -27,7 +27,7 @@ test.each(callable(root).map((command) => [wholeName(command), command] as const
     const manPage = manPages.get(`etcd-deploy-${words[0]}.1`)?.replaceAll('\\-', '-')
     for (const text of [section, manPage]) {
       expect(text).toContain(whole)
-      for (const { long = '', hidden } of command.options) if (!hidden) expect(text).toContain(long)
+      for (const { long = '' } of command.options) expect(text).toContain(long)
     }
   },
 )

@@ -1,7 +1,7 @@
 import { constants, createPublicKey, generateKeyPairSync, sign, type KeyObject } from 'node:crypto'
 
 import { readCertificate, type Certificate } from '#pki/certificate.ts'
-import { encode, objectIdentifier, sequence } from '#pki/encoding/der.ts'
+import { encodeDer, objectIdentifier, sequence } from '#pki/encoding/der.ts'
 
 /** A certificate that was written byte by byte, as no careful tool would. */
 export interface Crafted {
@@ -24,17 +24,17 @@ export interface Parts {
 }
 
 export const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
-export const text = (tag: number, value: string): Uint8Array => encode(tag, Buffer.from(value, 'latin1'))
+export const text = (tag: number, value: string): Uint8Array => encodeDer(tag, Buffer.from(value, 'latin1'))
 export const ecKey = (namedCurve = 'P-256'): KeyObject => generateKeyPairSync('ec', { namedCurve }).privateKey
 export const algorithm = (oid: string, ...more: Uint8Array[]): Uint8Array => sequence(objectIdentifier(oid), ...more)
 
 /** A name with these common names, each an encoded string. */
 export function nameOf(...values: Uint8Array[]): Uint8Array {
-  return sequence(...values.map((value) => encode(0x31, algorithm('2.5.4.3', value))))
+  return sequence(...values.map((value) => encodeDer(0x31, algorithm('2.5.4.3', value))))
 }
 
 export function extension(oid: string, value: Uint8Array, critical = ''): Uint8Array {
-  return algorithm(oid, hex(critical && `0101${critical}`), encode(0x04, value))
+  return algorithm(oid, hex(critical && `0101${critical}`), encodeDer(0x04, value))
 }
 
 const isCa = extension('2.5.29.19', hex('3003 0101ff'), 'ff')
@@ -51,26 +51,26 @@ export function craft(parts: Parts, issuer?: Crafted): Crafted {
   const [identifier, hash, saltLength] = parts.signature ?? usualSignature(signer)
   const publicKey = createPublicKey(key).export({ type: 'spki', format: 'der' })
   const signed = sequence(
-    encode(0xa0, encode(0x02, hex(version))),
-    encode(0x02, hex(serial)),
+    encodeDer(0xa0, encodeDer(0x02, hex(version))),
+    encodeDer(0x02, hex(serial)),
     identifier,
     parts.issuerName ?? issuer?.name ?? name,
     sequence(text(0x17, '200101000000Z'), parts.notAfter ?? text(0x18, '20990101000000Z')),
     name,
     parts.publicKey?.(publicKey) ?? publicKey,
-    ...(extensions.length > 0 ? [encode(0xa3, sequence(...extensions))] : []),
+    ...(extensions.length > 0 ? [encodeDer(0xa3, sequence(...extensions))] : []),
   )
   const pss = saltLength === undefined ? {} : { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength }
-  const signature = encode(0x03, hex('00'), sign(hash, signed, { key: signer, ...pss }))
+  const signature = encodeDer(0x03, hex('00'), sign(hash, signed, { key: signer, ...pss }))
   return { certificate: readCertificate(sequence(signed, identifier, signature)), key, name }
 }
 
 export function pssSignature(bits: 256 | 384, saltLength: number): NonNullable<Parts['signature']> {
   const hashOf = (size: number): Uint8Array => algorithm(`2.16.840.1.101.3.4.2.${size === 256 ? 1 : 2}`, hex('0500'))
   const parameters = sequence(
-    encode(0xa0, hashOf(bits)),
-    encode(0xa1, algorithm('1.2.840.113549.1.1.8', hashOf(bits))),
-    encode(0xa2, encode(0x02, Uint8Array.from(saltLength > 0x7f ? [0, saltLength] : [saltLength]))),
+    encodeDer(0xa0, hashOf(bits)),
+    encodeDer(0xa1, algorithm('1.2.840.113549.1.1.8', hashOf(bits))),
+    encodeDer(0xa2, encodeDer(0x02, Uint8Array.from(saltLength > 0x7f ? [0, saltLength] : [saltLength]))),
   )
   return [algorithm('1.2.840.113549.1.1.10', parameters), `sha${bits}`, saltLength]
 }

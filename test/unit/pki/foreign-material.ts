@@ -8,7 +8,8 @@ export const passphrase = 'correct horse'
 /** A self-signed CA from `openssl req`, with an unencrypted key. `options` are added to the command. */
 export function opensslCa(...options: string[]): { folder: string; cert: string; key: string } {
   const folder = temporaryFolder()
-  const [cert, key] = [join(folder, 'ca.crt'), join(folder, 'ca.key')]
+  const cert = join(folder, 'ca.crt')
+  const key = join(folder, 'ca.key')
   writeFileSync(join(folder, 'pass'), passphrase)
   writeFileSync(join(folder, 'req.cnf'), '[req]\ndistinguished_name=dn\nprompt=no\n[dn]\nCN=foreign CA\n')
   const about = options.some((option) => option.startsWith('-newkey') || option === '-key')

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
 import { createPki, openPki } from '#pki/open.ts'
-import { readState, withMembers, type RecordedMember, type State } from '#pki/state.ts'
+import { parsePkiState, withRecordedMembers, type RecordedMember, type State } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { cluster } from '../observe/samples.ts'
 import { notBefore } from './samples.ts'
@@ -60,21 +60,20 @@ test('opens the state of an earlier release, which lacks this list', () => {
   const text = `{"version":2,"cluster":"prod","revision":4,"ca":{"issues":1,"trusted":[1]},"authorities":[{"generation":1,"revision":1}],
     "leaves":[],"revoked":[],"crl":1,"formed":{"clusterId":"cc","token":"t","formedAt":"2026-01-01T00:00:00Z"},
     "closed":[{"clusterId":"bb","token":"s","formedAt":"2025-01-01T00:00:00Z","closedAt":"2025-06-01T00:00:00Z"}]}`
-  const state = readState(text, 'cluster.json', 'prod')
+  const state = parsePkiState(text, 'cluster.json', 'prod')
   expect(state.formed?.members).toBeUndefined()
-  expect(named(withMembers(state, members)?.formed?.members)).toEqual(['node1', 'node2', 'node3'])
+  expect(named(withRecordedMembers(state, members)?.formed?.members)).toEqual(['node1', 'node2', 'node3'])
 })
 
 /** Reads the file and ends a cluster as an earlier release does, which keeps unknown keys. */
 function closedBefore(text: string): State {
   const state = JSON.parse(text) as State
-  if (state.version !== 2 || state.cluster !== 'prod') throw new Error('was written by a newer etcd-deploy')
   const { formed: open, ...rest } = state
   if (open === undefined) throw new Error('nothing is open')
   return { ...rest, closed: [...state.closed, { ...open, closedAt: notBefore.toISOString() }] }
 }
 
-test('an earlier release can open this state; members of a cluster that it ends may still run', async () => {
+test('members of a cluster that an earlier release has ended may still run', async () => {
   const store = await formed()
   await store.records.recordMembers(members)
   writeFileSync(path(store), JSON.stringify(closedBefore(readFileSync(path(store), 'utf8'))))

@@ -187,15 +187,18 @@ test('a removed member is recorded once, until its host is cleaned up', async ()
   await store.records.rememberLeft({ ...left, since: '2026-11-21T10:00:00.000Z' })
   await store.records.rememberLeft({ ...left, node: node2, memberId: 'b2' })
   expect((await reopen()).records.left).toEqual([left, { ...left, node: node2, memberId: 'b2' }])
-  await store.records.forgetLeft('node1')
-  await store.records.forgetLeft('node1')
+  await store.records.forgetLeft('10.0.0.1')
+  await store.records.forgetLeft('10.0.0.1')
   expect((await reopen()).records.left.map(({ node }) => node.name)).toEqual(['node2'])
   // After another add and removal, it is another member.
   await store.records.rememberLeft({ ...left, node: node2, memberId: 'e5' })
   expect((await reopen()).records.left.map(({ memberId }) => memberId)).toEqual(['e5'])
   const { revision } = store
-  await store.records.forgetLeft('node3')
+  await store.records.forgetLeft('10.0.0.3')
   expect(store.revision).toBe(revision)
+  // A later host of the same name does not displace the earlier one.
+  await store.records.rememberLeft({ ...left, node: { ...node1, name: 'node2' }, memberId: 'f6' })
+  expect((await reopen()).records.left.map(({ node }) => node.name)).toEqual(['10.0.0.2', 'node2'])
 })
 
 describe('an incomplete directory', () => {

@@ -1,6 +1,6 @@
 import { ECDH, generateKeyPairSync, type KeyObject } from 'node:crypto'
 
-import { encode, objectIdentifier, sequence } from '#pki/encoding/der.ts'
+import { encodeDer, objectIdentifier, sequence } from '#pki/encoding/der.ts'
 import { algorithm, craft, craftCa, ecKey, extension, hex, nameOf, pssSignature, text } from './crafted.ts'
 import type { Crafted, Parts } from './crafted.ts'
 
@@ -12,7 +12,8 @@ export type Path = [leaf: Crafted, ...authorities: Crafted[]]
 
 const rsaKey = (modulusLength = 2048, publicExponent = 65_537): KeyObject =>
   generateKeyPairSync('rsa', { modulusLength, publicExponent }).privateKey
-const [usualCa, rsaCa] = [craftCa(), craftCa({ key: rsaKey() })]
+const usualCa = craftCa()
+const rsaCa = craftCa({ key: rsaKey() })
 
 const leaf = (parts: Parts, ca = usualCa): Path => [craft(parts, ca), ca]
 const having = (...extensions: Uint8Array[]): Path => leaf({ extensions })
@@ -23,7 +24,7 @@ const under = (ca: Parts, ...all: Uint8Array[]): Path =>
   leaf({ extensions: [names(dns('a.example.com'), ...all)] }, craftCa(ca))
 const caWith = (...extensions: Uint8Array[]): Path => under({ extensions })
 const constraints = (tag: number, ...all: Uint8Array[]): Uint8Array =>
-  extension('2.5.29.30', sequence(encode(tag, ...all.map((each) => sequence(each)))))
+  extension('2.5.29.30', sequence(encodeDer(tag, ...all.map((each) => sequence(each)))))
 const permitting = (...all: Uint8Array[]): Parts => ({ extensions: [constraints(0xa0, ...all)] })
 const named = (tag: number, value: string): Parts => ({ name: nameOf(text(tag, value)) })
 const keyId = (critical = ''): Uint8Array => extension('2.5.29.14', hex('0401aa'), critical)
@@ -32,7 +33,7 @@ const policies = (...oids: string[]): Uint8Array =>
 const explicitPolicy = extension('2.5.29.36', hex('3003 800100'))
 const issuers = (critical = ''): Uint8Array =>
   extension('1.3.6.1.5.5.7.1.1', sequence(algorithm('1.3.6.1.5.5.7.48.2', uri('http://ca.example/c'))), critical)
-const pointNamed = (name: Uint8Array): Uint8Array => extension('2.5.29.31', sequence(sequence(encode(0xa0, name))))
+const pointNamed = (name: Uint8Array): Uint8Array => extension('2.5.29.31', sequence(sequence(encodeDer(0xa0, name))))
 
 function chain(root: Parts, issuing: Parts = {}): Path {
   const top = craftCa(root)
@@ -41,7 +42,7 @@ function chain(root: Parts, issuing: Parts = {}): Path {
 
 function compressed(usual: Buffer): Uint8Array {
   const point = ECDH.convertKey(usual.subarray(-65), 'prime256v1', undefined, undefined, 'compressed') as Buffer
-  return sequence(usual.subarray(2, 23), encode(0x03, hex('00'), point))
+  return sequence(usual.subarray(2, 23), encodeDer(0x03, hex('00'), point))
 }
 
 // prettier-ignore
@@ -75,7 +76,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a UniversalString', 'bad', () => leaf(named(0x1c, '\0\0\0a'))],
   ['an IA5String with an accent', 'bad', () => leaf(named(0x16, 'caf\xe9'))],
 
-  ['usual extensions', 'good', () => having(keyId(), issuers(), policies('1.2.3', '1.2.4'), pointNamed(encode(0xa0, uri('ldap:///CN=a b'))))],
+  ['usual extensions', 'good', () => having(keyId(), issuers(), policies('1.2.3', '1.2.4'), pointNamed(encodeDer(0xa0, uri('ldap:///CN=a b'))))],
   ['an extension twice', 'bad', () => having(keyId(), keyId())],
   ['an unknown extension twice', 'bad', () => having(extension('1.2.3', hex('00')), extension('1.2.3', hex('00')))],
   ['an unknown extension that is no DER', 'good', () => having(extension('1.2.3', hex('ffff')))],
@@ -88,7 +89,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a critical authority key identifier', 'bad', () => having(extension('2.5.29.35', hex('3003 8001aa'), 'ff'))],
   ['a critical address of its issuer', 'bad', () => having(issuers('ff'))],
   ['a key usage with padding bits', 'bad', () => having(extension('2.5.29.15', hex('030207 81')))],
-  ['a relative distribution point', 'bad', () => having(pointNamed(encode(0xa1, algorithm('2.5.4.3', text(0x0c, 'a')))))],
+  ['a relative distribution point', 'bad', () => having(pointNamed(encodeDer(0xa1, algorithm('2.5.4.3', text(0x0c, 'a')))))],
   ['a policy twice', 'bad', () => having(policies('1.2.3', '1.2.3'))],
   ['a required policy', 'good', () => having(explicitPolicy, policies('1.2.3'))],
   ['a required policy that is missing', 'bad', () => having(explicitPolicy)],
@@ -99,7 +100,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a URI with a dot after its host', 'bad', () => having(names(uri('https://a.example./')))],
   ['a URI with a space in its host', 'bad', () => having(names(uri('https://a b/')))],
   ['a URI with a wrong escape', 'bad', () => having(names(uri('https://a/%zz')))],
-  ['only a critical directory name', 'bad', () => having(extension('2.5.29.17', sequence(encode(0xa4, nameOf(text(0x0c, 'a')))), 'ff'))],
+  ['only a critical directory name', 'bad', () => having(extension('2.5.29.17', sequence(encodeDer(0xa4, nameOf(text(0x0c, 'a')))), 'ff'))],
 
   ['a CA with P-521', 'good', () => under({ key: ecKey('P-521') })],
   ['a CA with Ed25519', 'good', () => under({ key: generateKeyPairSync('ed25519').privateKey })],
@@ -116,7 +117,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a CA with a critical key identifier', 'bad', () => caWith(keyId('ff'))],
   ['a CA with a critical inhibitAnyPolicy', 'cautious', () => caWith(extension('2.5.29.54', hex('020100'), 'ff'))],
   ['a CA only for servers', 'bad', () => caWith(extension('2.5.29.37', sequence(objectIdentifier('1.3.6.1.5.5.7.3.1'))))],
-  ['a CA with an empty list of excluded names', 'good', () => caWith(extension('2.5.29.30', sequence(encode(0xa0, sequence(dns('com'))), hex('a100'))))],
+  ['a CA with an empty list of excluded names', 'good', () => caWith(extension('2.5.29.30', sequence(encodeDer(0xa0, sequence(dns('com'))), hex('a100'))))],
   ['a CA with empty name constraints', 'bad', () => caWith(extension('2.5.29.30', hex('3000')))],
 
   ['permitted names of all kinds', 'good', () => under(permitting(dns('example.com'), email('example.com'), uri('.example.com')), email('a@example.com'), uri('https://a.example.com:1/'))],

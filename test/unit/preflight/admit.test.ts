@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 
 import type { OperationRecord } from '#engine/operation.ts'
 import type { MemberState } from '#observe/member-state.ts'
-import { admit, type Request, type StateOf } from '#preflight/admit.ts'
+import { admit, type CommandRequest, type StateOf } from '#preflight/admit.ts'
 import { repairsOf } from '#preflight/repairs.ts'
 import { withSuspended } from '#preflight/typed-operation.ts'
 import { operations, recordOf } from './admit-cases.ts'
@@ -19,7 +19,7 @@ const states =
   })
 
 const names = Object.keys(operations) as Name[]
-const admitted = (request: Request, kinds?: Kinds): Name[] =>
+const admitted = (request: CommandRequest, kinds?: Kinds): Name[] =>
   names.filter((name) => admit(request, operations[name], states(kinds)).does !== 'refuse')
 
 const keepMembers: Name[] = ['rotate-certs --ca', 'tls enable', 'upgrade', 'exec --rolling']
@@ -27,35 +27,30 @@ const planned: Name[] = [...keepMembers, 'change-ip', 'adopt']
 const joins: Name[] = ['member add', 'member replace']
 const noRestore: Name[] = [...planned, ...joins, 'member remove']
 const later = 'of a later release'
-const replace = (node: string): Request => ({ command: 'member replace', node })
-const remove = (node: string): Request => ({ command: 'member remove', node })
+const replace = (node: string): CommandRequest => ({ command: 'member replace', node })
+const remove = (node: string): CommandRequest => ({ command: 'member remove', node })
 
-describe('all that 1.1.0 allowed stays allowed', () => {
-  const replacing: Name[] = ['rotate-certs --ca', 'exec --rolling']
-  test.each<[Request, Kinds, Name[]]>([
-    [{ command: 'upgrade' }, {}, ['rotate-certs --ca', 'upgrade']],
-    [{ command: 'exec --rolling' }, {}, ['rotate-certs --ca', 'exec --rolling']],
-    [{ command: 'change-ip' }, {}, ['rotate-certs --ca', 'change-ip']],
-    [{ command: 'member add', node: 'node3' }, {}, ['rotate-certs --ca']],
-    [{ command: 'snapshot restore --replace' }, {}, [...noRestore, 'snapshot restore --replace', later]],
-    [{ command: 'recover' }, {}, [...noRestore, 'recover', 'recover through one member', later]],
-    [{ command: 'rotate-certs --if-expiring' }, {}, keepMembers],
-    [{ command: 'certs revoke' }, {}, keepMembers],
-    [{ command: 'space --reclaim' }, {}, keepMembers],
-    [{ command: 'start' }, {}, noRestore],
-    [{ command: 'keys restore' }, {}, [...noRestore, later]],
-    [replace('node3'), { node3: 'without data' }, [...replacing, 'member add']],
-    [replace('node4'), { node4: 'without data' }, [...replacing, ...joins, 'member remove']],
-    ...(['healthy', 'lost', 'without data'] as const).flatMap((kind): [Request, Kinds, Name[]][] => [
-      [replace('node3'), { node3: kind, node4: 'joining' }, replacing],
-      [replace('node4'), { node4: kind }, [...replacing, 'member replace']],
-      [remove('node3'), { node3: kind }, [...planned, ...joins, later]],
-      [remove('node3'), { node3: kind, node4: 'joining' }, [...planned, later]],
-      [remove('node4'), { node4: kind }, [...noRestore, later]],
-    ]),
-  ])('%j with %j', (request, kinds, before) => {
-    expect(admitted(request, kinds)).toEqual(expect.arrayContaining(before))
-  })
+test.each<[CommandRequest, Kinds, Name[]]>([
+  [{ command: 'exec --rolling' }, {}, ['rotate-certs --ca', 'exec --rolling']],
+  [{ command: 'change-ip' }, {}, ['rotate-certs --ca', 'change-ip']],
+  [{ command: 'snapshot restore --replace' }, {}, [...noRestore, 'snapshot restore --replace', later]],
+  [{ command: 'recover' }, {}, [...noRestore, 'recover', 'recover through one member', later]],
+  [{ command: 'rotate-certs --if-expiring' }, {}, keepMembers],
+  [{ command: 'space --reclaim' }, {}, keepMembers],
+  [{ command: 'start' }, {}, noRestore],
+  [{ command: 'keys restore' }, {}, [...noRestore, later]],
+  [{ command: 'member add', node: 'node3' }, {}, [...keepMembers, 'change-ip']],
+  [replace('node3'), {}, planned],
+  [replace('node4'), {}, [...planned, 'member replace']],
+  [replace('node4'), { node4: 'lost' }, [...planned, ...joins]],
+  [replace('node4'), { node4: 'without data' }, noRestore],
+  [remove('node3'), {}, [...planned, ...joins, later]],
+  [remove('node3'), { node4: 'joining' }, [...planned, later]],
+  [remove('node4'), {}, [...noRestore, later]],
+  [remove('node4'), { node4: 'lost' }, [...noRestore, later]],
+  [remove('node4'), { node4: 'without data' }, [...noRestore, later]],
+])('%j with %j runs during exactly these operations', (request, kinds, expected) => {
+  expect(admitted(request, kinds)).toEqual(expected)
 })
 
 describe.each(['lost', 'without data', 'down'] as const)('a member that is %s', (kind) => {
@@ -100,7 +95,7 @@ const rotation = operations['rotate-certs --ca']
 const over = (name: Name, suspended: OperationRecord): OperationRecord => ({ ...operations[name], suspended })
 const moving = (...nodes: string[]) => recordOf('change-ip', { moves: nodes.map((node) => ({ node })) }, rotation)
 
-test.each<[string, Request, OperationRecord, Kinds, string[]]>([
+test.each<[string, CommandRequest, OperationRecord, Kinds, string[]]>([
   [
     'a rotation outlasts a recovery',
     { command: 'recover' },

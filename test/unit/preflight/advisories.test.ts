@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { advisoriesOf } from '#preflight/releases/advisories.ts'
+import { advisoriesOf } from '#etcd/releases/advisories.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { cluster, etcd, host } from '../observe/samples.ts'
 

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
-import type { Formation, Remembered } from '#desired/formation.ts'
+import type { BootstrapState, ClusterIdAndToken } from '#desired/formation.ts'
 import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts'
-import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { decideBootstrapState } from '#preflight/bootstrap-state.ts'
+import { coded, worded, type Facts } from '../../facts.ts'
 import { errorsOf } from '../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
@@ -51,17 +52,17 @@ function observed(...traces: Traces[]): ObservedState {
   return { hosts: new Map(traces.map((each, index) => [`node${index + 1}`, traced(each)])) }
 }
 
-const pki: Remembered = { clusterId: 'cc', token: 'pki' }
-const bootstrap = (token: string): Formation => ({ kind: 'bootstrap', token })
-const formed = (token: string): Formation => ({ kind: 'formed', token, clusterId: 'cc' })
+const pki: ClusterIdAndToken = { clusterId: 'cc', token: 'pki' }
+const bootstrap = (token: string): BootstrapState => ({ kind: 'bootstrap', token })
+const formed = (token: string): BootstrapState => ({ kind: 'formed', token, clusterId: 'cc' })
 
-function decide(...args: Parameters<typeof decideFormation>) {
-  const decided = decideFormation(...args)
+function decide(...args: Parameters<typeof decideBootstrapState>) {
+  const decided = decideBootstrapState(...args)
   return 'refused' in decided ? { refused: errorsOf(decided.refused) } : decided
 }
 
 describe('finds whether to start, resume or skip a bootstrap', () => {
-  test.each<[string, ObservedState, Remembered | undefined, Formation]>([
+  test.each<[string, ObservedState, ClusterIdAndToken | undefined, BootstrapState]>([
     ['no trace of a cluster: a random token', observed({}, {}, {}), undefined, bootstrap('fresh')],
     ['settings on one host: their token', observed({}, { token: 'begun' }, {}), undefined, bootstrap('begun')],
     [
@@ -120,70 +121,73 @@ test.each<[string, ObservedState, RegExp]>([
 })
 
 describe('refuses, with a reason for each host', () => {
-  test.each<[string, ObservedState, Remembered | undefined, string[], RegExp]>([
-    ['one member wiped', observed({ data: true, clusterId: 'cc' }, {}, { data: true }), pki, ['node2'], /data is gone/],
+  // Data whose cluster is only unknown has the same code.
+  const notCreatedByUs = { code: 'foreign-data', ...worded(/did not create/) }
+
+  test.each<[string, ObservedState, ClusterIdAndToken | undefined, string[], Facts]>([
+    [
+      'one member wiped',
+      observed({ data: true, clusterId: 'cc' }, {}, { data: true }),
+      pki,
+      ['node2'],
+      coded('data-missing'),
+    ],
     [
       'one member wiped, with its record',
       observed({ data: true, clusterId: 'cc' }, { data: true }, {}),
       undefined,
       ['node3'],
-      /data is gone/,
+      coded('data-missing'),
     ],
-    ['all wiped, but pki/ has a record', observed({}, {}, {}), pki, ['node1', 'node2', 'node3'], /data is gone/],
+    ['all wiped, but pki/ has a record', observed({}, {}, {}), pki, ['node1', 'node2', 'node3'], coded('data-missing')],
     [
       'one member without its WAL',
       observed({ data: true, clusterId: 'cc' }, { data: 'no WAL' }, { data: true }),
       pki,
       ['node2'],
-      /data is gone/,
+      coded('data-missing'),
     ],
     [
       'all wiped, but one host has a record',
       observed({ clusterId: 'cc' }, {}, {}),
       undefined,
       ['node1', 'node2', 'node3'],
-      /data is gone/,
+      coded('data-missing'),
     ],
     [
       'another cluster id than in pki/',
       observed({ data: true, clusterId: 'other' }, { data: true }, { data: true }),
       pki,
       ['node1'],
-      /cluster with ID other, but this cluster has ID cc/,
+      coded('other-cluster', 'other', 'cc'),
     ],
-    [
-      'data not created by etcd-deploy',
-      observed({ data: true }, {}, {}),
-      undefined,
-      ['node1'],
-      /etcd-deploy did not create/,
-    ],
+    ['data not created by etcd-deploy', observed({ data: true }, {}, {}), undefined, ['node1'], notCreatedByUs],
     [
       "data under another cluster's settings",
       observed({ data: true, token: 't', owner: 'other' }, {}, {}),
       undefined,
       ['node1'],
-      /etcd-deploy did not create/,
+      notCreatedByUs,
     ],
     [
       'data of two bootstraps',
       observed({ data: true, token: 'a' }, { data: true, token: 'b' }, {}),
       undefined,
       ['node1', 'node2'],
-      /etcd-deploy did not create/,
+      notCreatedByUs,
     ],
     [
       'only one of three members still has its data',
       observed({ token: 'a', data: true, wasReady: true }, { token: 'a', wasReady: true }, { token: 'a' }),
       undefined,
       ['node2', 'node3'],
-      /data is gone/,
+      coded('data-missing'),
     ],
-  ])('%s', (_, hosts, remembered, names, words) => {
+  ])('%s', (_, hosts, remembered, names, facts) => {
     const decided = decide(of, hosts, remembered, 'fresh')
     const refused = 'refused' in decided ? decided.refused : []
     expect(refused.map((error) => error.host)).toEqual(names)
-    for (const error of refused) expect(error).toMatchObject({ exitCode: 3, message: expect.stringMatching(words) })
+    for (const error of refused) expect(error).toMatchObject({ exitCode: 3, ...facts })
   })
 
   test.each<[string, string[], Parameters<typeof cluster>[0]]>([
@@ -195,7 +199,7 @@ describe('refuses, with a reason for each host', () => {
     const hosts = observed({}, { fstab }, {})
     const decided = decide(cluster(inventory), hosts, undefined, 'fresh')
     const refused = 'refused' in decided ? decided.refused : []
-    expect(refused).toMatchObject([{ host: 'node2', exitCode: 3, message: expect.stringMatching(/is not mounted/) }])
+    expect(refused).toMatchObject([{ code: 'data-not-mounted', host: 'node2', exitCode: 3 }])
     expect(refused[0]?.next[0]).toMatch(/is in \/etc\/fstab but not mounted/)
   })
 
@@ -222,13 +226,7 @@ describe('refuses, with a reason for each host', () => {
     for (const remembered of [pki, undefined]) {
       const decided = decide(of, { hosts }, remembered, 'fresh')
       const refused = 'refused' in decided ? decided.refused : []
-      expect(refused).toMatchObject([
-        {
-          host: 'node3',
-          exitCode: 3,
-          message: expect.stringMatching(/cluster with ID dd, but this cluster has ID cc/),
-        },
-      ])
+      expect(refused).toMatchObject([{ ...coded('other-cluster', 'dd', 'cc'), host: 'node3', exitCode: 3 }])
     }
   })
 
@@ -287,17 +285,14 @@ describe('data that belongs to another account', () => {
   test('is refused if the member was set up with this account: then the inventory was changed', () => {
     const decided = decideFor('coreos', { user: 'coreos' })
     const [error] = 'refused' in decided ? decided.refused : []
-    expect([error?.host, error?.message]).toEqual([
-      'node3',
-      'the member runs as coreos:etcd, but the inventory sets etcd:etcd',
-    ])
+    expect(error).toMatchObject({ ...coded('service-user-changed', 'coreos:etcd', 'etcd:etcd'), host: 'node3' })
     expect(error?.next[0]).toContain("service: { user: 'coreos', group: 'etcd' }")
   })
 
   test('is refused if it belongs to another cluster', () => {
     const decided = decideFor('root', { clusterId: 'dd' })
     const [error] = 'refused' in decided ? decided.refused : []
-    expect(error?.message).toMatch(/nothing shows that it belongs to cluster/)
+    expect(error).toMatchObject(coded('foreign-data', of.name))
   })
 })
 

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 
 import { readSpace } from '#observe/parse/files.ts'
 import { spaceProblems } from '#preflight/disk-space.ts'
+import { coded } from '../../facts.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 const of = cluster()
@@ -12,7 +13,7 @@ const next = (parts: Parameters<typeof host>[2], hasQuorum: boolean) =>
   spaceProblems(of, node1!, host(of, 'node1', { ...full, ...parts }), { hasQuorum })[0]
 
 test('warns while the member still runs, and refuses its start', () => {
-  expect(next({}, true)).toMatchObject({ warning: true, error: { message: expect.stringMatching(/^50 MiB are free/) } })
+  expect(next({}, true)).toMatchObject({ warning: true, error: coded('disk-full', '50 MiB') })
   expect(next({ process: undefined }, true)?.warning).toBeUndefined()
 })
 
@@ -26,8 +27,8 @@ test('names the command that deletes old data, but only while the cluster has qu
 test('refuses a host that lacks space for the binaries of etcd', () => {
   const space = new Map([[of.paths.bin, { freeKiB: 10 * 1024, fileSystem: 'tmpfs' }]])
   const found = (cluster: typeof of) =>
-    spaceProblems(cluster, node1!, host(of, 'node1', { space }), { hasQuorum: true }).map(({ error }) => error.message)
-  expect(found(of)).toEqual(['10 MiB are free for /opt/etcd/bin; the binaries of etcd need 80'])
+    spaceProblems(cluster, node1!, host(of, 'node1', { space }), { hasQuorum: true })
+  expect(found(of)).toMatchObject([{ error: coded('disk-full', '10 MiB', '/opt/etcd/bin', 80) }])
   expect(found(cluster({ binaries: { installed: '/opt/etcd/bin' } }))).toEqual([])
 })
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { authProblems } from '#preflight/etcd-auth.ts'
+import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
+import { coded } from '../../facts.ts'
 import { cluster, endpoint, etcd, host } from '../observe/samples.ts'
 
 const refusing = { healthy: false, refusesReads: true, trouble: 'etcdserver: user name is empty' }
@@ -12,16 +13,19 @@ test.each([
 ])('reports auth if there is no client certificate: tls.mode %s', (mode, parts) => {
   const of = cluster({ tls: { mode } })
   const hosts = new Map([['node1', host(of, 'node1', { etcd: etcd(of, 'node1', parts) })]])
-  const [problem, ...more] = authProblems(of, { hosts })
-  expect(problem?.error).toMatchObject({ exitCode: 1, answered: 'etcdserver: user name is empty' })
-  expect(problem?.error.message).toMatch(/auth is on, but etcd-deploy has no client certificate/)
+  const [problem, ...more] = etcdAuthProblems(of, { hosts })
+  expect(problem?.error).toMatchObject({
+    ...coded('auth-without-certificate', 'tls.mode', mode),
+    exitCode: 1,
+    answered: 'etcdserver: user name is empty',
+  })
   expect(more).toEqual([])
 })
 
 test('does not blame auth with mutual TLS, which has a client certificate', () => {
   const of = cluster({ tls: { mode: 'mutual' } })
   const hosts = new Map([['node1', host(of, 'node1', { etcd: etcd(of, 'node1', refusing) })]])
-  expect(authProblems(of, { hosts })).toEqual([])
+  expect(etcdAuthProblems(of, { hosts })).toEqual([])
 })
 
 test.each([
@@ -31,5 +35,5 @@ test.each([
 ])('does not blame auth if %s', (_, parts) => {
   const of = cluster()
   const hosts = new Map([['node1', host(of, 'node1', { etcd: etcd(of, 'node1', parts) })]])
-  expect(authProblems(of, { hosts })).toEqual([])
+  expect(etcdAuthProblems(of, { hosts })).toEqual([])
 })

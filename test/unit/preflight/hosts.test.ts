@@ -6,6 +6,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { slowestClockMs } from '#observe/clock-offsets.ts'
 import type { ObservedFile, ObservedFirewall, ObservedHost, OtherEtcd, ReachedHost } from '#observe/state.ts'
 import { preflight } from '#preflight/hosts.ts'
+import { coded, naming, worded, type Facts } from '../../facts.ts'
 import { away, cluster, host, stopped, unit } from '../observe/samples.ts'
 
 const of = cluster()
@@ -85,17 +86,20 @@ test('plain hosts have no problem', () => {
 })
 
 describe('up stops before any change because of', () => {
-  test.each<[string, Partial<ReachedHost>, RegExp, 1 | 3]>([
-    ['another system than Linux', { kernel: 'FreeBSD' }, /this is FreeBSD, not Linux/, 1],
-    ['no systemd', { systemd: 0 }, /systemd does not answer: 219 or newer/, 1],
-    ['an old systemd', { systemd: 218 }, /systemd 218 is too old/, 1],
+  // The unit of another cluster has the same code.
+  const unitOfOtherTool = { code: 'foreign-unit', ...worded(/not created/) }
+
+  test.each<[string, Partial<ReachedHost>, Facts, 1 | 3]>([
+    ['another system than Linux', { kernel: 'FreeBSD' }, { message: naming('FreeBSD', 'Linux') }, 1],
+    ['no systemd', { systemd: 0 }, worded(/systemd does not answer: 219 or newer/), 1],
+    ['an old systemd', { systemd: 218 }, coded('systemd-too-old', 218), 1],
     [
       'an architecture that etcd has no release for',
       { machine: 'riscv64', architecture: undefined },
-      /no release for riscv64/,
+      worded(/no release for riscv64/),
       1,
     ],
-    ['a peer port in use', listening('10.0.0.1', 2380), /another program uses the peer port 2380/, 1],
+    ['a peer port in use', listening('10.0.0.1', 2380), coded('port-in-use', 'peer', 2380), 1],
     [
       'a peer port in use, while our member restarts repeatedly',
       {
@@ -104,62 +108,57 @@ describe('up stops before any change because of', () => {
         ...listening('10.0.0.1', 2380),
         holders: 'LISTEN 0 511 10.0.0.1:2380 0.0.0.0:* users:(("nginx",pid=7,fd=9))',
       },
-      /another program uses the peer port 2380/,
+      coded('port-in-use', 'peer', 2380),
       1,
     ],
-    [
-      'a client port in use on all addresses',
-      listening('0.0.0.0', 2379),
-      /another program uses the client port 2379/,
-      1,
-    ],
+    ['a client port in use on all addresses', listening('0.0.0.0', 2379), coded('port-in-use', 'client', 2379), 1],
     [
       'a client port in use on the loopback address',
       listening('127.0.0.1', 2379),
-      /another program uses the client port 2379/,
+      coded('port-in-use', 'client', 2379),
       1,
     ],
     [
       'an address that the host lacks',
       { addresses: [{ address: '10.9.9.9', device: 'eth0' }] },
-      /does not have the address 10\.0\.0\.1/,
+      coded('address-missing', '10.0.0.1'),
       1,
     ],
-    [
-      'another etcdctl',
-      { files: new Map([[at.wrapper, file('#!/bin/sh\n')]]) },
-      /etcdctl already exists and was not created by etcd-deploy/,
-      3,
-    ],
+    ['another etcdctl', { files: new Map([[at.wrapper, file('#!/bin/sh\n')]]) }, coded('foreign-file', at.wrapper), 3],
     [
       'a symbolic link instead of a directory',
       { files: new Map([['/var/lib/etcd', file('', 'link')]]) },
-      /\/var\/lib\/etcd is a symbolic link/,
+      coded('path-is-link', '/var/lib/etcd'),
       1,
     ],
     [
       'a symbolic link instead of the directory of the log',
       { formed, files: new Map([['/var/lib/etcd/member/wal', file('', 'link')]]) },
-      /member\/wal is a symbolic link/,
+      worded(/member\/wal is a symbolic link/),
       1,
     ],
-    ['a file instead of a directory', { files: new Map([['/etc/etcd', file()]]) }, /\/etc\/etcd is not a directory/, 1],
+    [
+      'a file instead of a directory',
+      { files: new Map([['/etc/etcd', file()]]) },
+      worded(/\/etc\/etcd is not a directory/),
+      1,
+    ],
     [
       'other files in the data directory',
       { dataEntries: ['holiday.jpg', 'lost+found'], files: new Map([['/var/lib/etcd', file('', 'directory')]]) },
-      /\/var\/lib\/etcd contains files that are not etcd's/,
+      coded('data-directory-used', '/var/lib/etcd'),
       3,
     ],
     [
       'too little disk space',
       { space: new Map([['/var/lib/etcd', { freeKiB: 400 * 1024, fileSystem: 'xfs' }]]) },
-      /400 MiB are free.*512 are needed/,
+      coded('disk-full', '400 MiB', 512),
       1,
     ],
     [
       'too little disk space for more log files',
       { formed, space: new Map([['/var/lib/etcd', { freeKiB: 100 * 1024, fileSystem: 'xfs' }]]) },
-      /100 MiB are free.*128 are needed/,
+      coded('disk-full', '100 MiB', 128),
       1,
     ],
     [
@@ -170,74 +169,68 @@ describe('up stops before any change because of', () => {
           ['node3', 'open' as const],
         ]),
       },
-      /node1 cannot connect to the peer port of node2/,
+      coded('peer-port-blocked', 'node1', 'node2'),
       1,
     ],
     [
       'a peer port that a firewall rejects',
       { peers: new Map([['node2', 'rejected' as const]]) },
-      /node1 cannot connect to the peer port of node2: a firewall rejects it/,
+      coded('peer-port-blocked', 'node1', 'node2', 'rejects'),
       1,
     ],
     [
       'a name that the host cannot resolve',
       { peers: new Map([['node2', 'unresolved' as const]]) },
-      /node1 cannot resolve .*, the peer address of node2/,
+      coded('peer-name-unknown', 'node1', 'node2'),
       1,
     ],
     [
       'a member of another cluster',
       { formed: { cluster: 'other', clusterId: 'x', token: 't', formedAt: '' } },
-      /belongs to cluster other/,
+      worded(/belongs to cluster other/),
       3,
     ],
-    ['a unit made by hand', { files: new Map([[at.unit, file('[Service]\n')]]) }, /was not created by etcd-deploy/, 3],
+    ['a unit made by hand', { files: new Map([[at.unit, file('[Service]\n')]]) }, unitOfOtherTool, 3],
     [
       "a package's unit",
       { unit: unit({ fragment: '/lib/systemd/system/etcd.service', enabled: false }) },
-      /was not created by etcd-deploy/,
+      unitOfOtherTool,
       3,
     ],
     [
       'another etcd on our port, as another unit',
       { ...listening('0.0.0.0', 2379), others: [other({ listening: [{ address: '0.0.0.0', port: 2379 }] })] },
-      /another etcd runs here, as unit my-etcd\.service, and uses the client port 2379$/,
+      coded('foreign-etcd', 'my-etcd.service', 'client', 2379),
       3,
     ],
     [
       'another etcd with our data',
       { others: [other({ unit: '', folders: ['/var/lib/etcd/member'] })] },
-      /^the member still runs as another tool has set it up, process 77$/,
+      coded('not-converted', 77),
       3,
     ],
-    [
-      'another etcd binary',
-      { files: new Map([[at.etcd, file()]]) },
-      /^\/opt\/etcd\/bin\/etcd already exists and was not created by etcd-deploy/,
-      3,
-    ],
+    ['another etcd binary', { files: new Map([[at.etcd, file()]]) }, coded('foreign-file', '/opt/etcd/bin/etcd'), 3],
     [
       'another binary in a new paths.bin of a formed cluster',
       { files: new Map([[at.etcd, file()], stateDir]), formed: host(of, 'node1').formed },
-      /^\/opt\/etcd\/bin\/etcd already exists and was not created by etcd-deploy/,
+      coded('foreign-file', '/opt/etcd/bin/etcd'),
       3,
     ],
     [
       'settings of another etcd',
       { configEntries: ['etcd.conf.yml'], files: new Map([['/etc/etcd', file('', 'directory')]]) },
-      /^\/etc\/etcd\/etcd\.conf\.yml already exists and was not created by etcd-deploy/,
+      coded('foreign-file', '/etc/etcd/etcd.conf.yml'),
       3,
     ],
     [
       'another certificate at the path of ours',
       { configEntries: ['tls'], files: new Map([[at.serverCert, file()]]) },
-      /^\/etc\/etcd\/tls\/server\.crt already exists and was not created by etcd-deploy/,
+      coded('foreign-file', '/etc/etcd/tls/server.crt'),
       3,
     ],
-  ])('%s', (_, parts, words, exitCode) => {
+  ])('%s', (_, parts, facts, exitCode) => {
     const problems = found(plain('node1', parts))
-    expect(problems.map(({ error }) => error.message)).toEqual([expect.stringMatching(words)])
-    expect(problems[0]).toMatchObject({ error: { host: 'node1', exitCode } })
+    expect(problems).toMatchObject([{ error: { ...facts, host: 'node1', exitCode } }])
     expect(problems[0]?.warning).toBeUndefined()
   })
 
@@ -270,9 +263,7 @@ describe('up stops before any change because of', () => {
       ['node3', plain('node3', { addresses: [{ address: '10.9.9.9', device: 'eth0' }] })],
     ])
     const problems = preflight(of, { hosts }, { isFormed: false })
-    expect(problems.map(({ error }) => error.message)).toEqual([
-      expect.stringMatching(/^the host does not have the address/),
-    ])
+    expect(problems).toMatchObject([{ error: { code: 'address-missing', host: 'node3' } }])
   })
 
   test('shows the firewall behind a blocked port, with the command that opens it', () => {
@@ -315,23 +306,23 @@ test('a default data directory in memory refuses a new cluster, unless it was mo
 })
 
 describe('warns without stopping because of', () => {
-  test.each<[string, Partial<ReachedHost>, RegExp]>([
+  test.each<[string, Partial<ReachedHost>, Facts]>([
     [
       'a network file system',
       { space: new Map([['/var/lib/etcd', { freeKiB: gibKiB, fileSystem: 'nfs' }]]) },
-      /is on nfs/,
+      coded('disk-not-local', 'nfs'),
     ],
     [
       'data in memory at a chosen path',
       { space: new Map([['/dev/shm/etcd', { freeKiB: gibKiB, fileSystem: 'tmpfs' }]]) },
-      /in memory/,
+      coded('data-in-memory'),
     ],
-    ['a clock behind', { clock: ahead(-5000) }, /its clock is at least 5\.0 s behind that of node2, node3/],
-    ['a clock ahead', { clock: ahead(5000) }, /its clock is at least 5\.0 s ahead of that of node2, node3/],
-    ['a clock of yesterday', { clock: ahead(-86_399_000) }, /its clock is at least 23 h 59 min behind/],
-  ])('%s', (_, parts, words) => {
+    ['a clock behind', { clock: ahead(-5000) }, coded('clocks-differ', '5.0 s', 'behind', 'node2, node3')],
+    ['a clock ahead', { clock: ahead(5000) }, coded('clocks-differ', '5.0 s', 'ahead', 'node2, node3')],
+    ['a clock of yesterday', { clock: ahead(-86_399_000) }, coded('clocks-differ', '23 h 59 min', 'behind')],
+  ])('%s', (_, parts, facts) => {
     const problems = found(plain('node1', parts))
-    expect(problems).toMatchObject([{ warning: true, error: { host: 'node1', message: expect.stringMatching(words) } }])
+    expect(problems).toMatchObject([{ warning: true, error: { ...facts, host: 'node1' } }])
   })
 
   test.each<[string, Partial<ReachedHost>]>([
@@ -406,26 +397,24 @@ describe('another cluster of etcd-deploy on the same host', () => {
     expect(found(plain('node1', { others: [member], ...listening('10.0.0.1', 12_379) }))).toEqual([])
   })
 
-  test.each<[string, Partial<ReachedHost>, RegExp]>([
+  test.each<[string, Partial<ReachedHost>, Facts]>([
     [
       'binaries',
       { files: new Map([[at.binarySums, file(events)]]) },
-      /^\/opt\/etcd\/bin holds the binaries of cluster events$/,
+      { message: naming('/opt/etcd/bin', 'binaries', 'events') },
     ],
     [
       'binaries, although our own setup was started',
       { files: new Map([[at.binarySums, file(events)], [at.etcd, file()], stateDir]) },
-      /^\/opt\/etcd\/bin holds the binaries of cluster events$/,
+      { message: naming('/opt/etcd/bin', 'binaries', 'events') },
     ],
     [
       'settings',
       { files: new Map([[at.env, file(events)], stateDir]) },
-      /^\/etc\/etcd holds the settings of cluster events$/,
+      { message: naming('/etc/etcd', 'settings', 'events') },
     ],
-  ])('keeps its %s', (_, parts, message) => {
-    expect(found(plain('node1', parts))).toMatchObject([
-      { error: { host: 'node1', exitCode: 3, message: expect.stringMatching(message) as string } },
-    ])
+  ])('keeps its %s', (_, parts, facts) => {
+    expect(found(plain('node1', parts))).toMatchObject([{ error: { host: 'node1', exitCode: 3, ...facts } }])
   })
 
   test('may use the same binaries if the inventory sets them as installed', () => {

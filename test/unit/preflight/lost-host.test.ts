@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { DeployError, HostSilent } from '#base/errors.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
-import { waysWithout } from '#preflight/lost-host.ts'
+import { unreachableHostAdvice } from '#preflight/lost-host.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
 const of = cluster()
@@ -66,7 +66,7 @@ describe('advice that gives up a member or the cluster', () => {
       'change-ip',
     ],
   ])('%s', (_, state, command) => {
-    expect(waysWithout(of, 'node3', state).join('\n')).toContain(`etcd-deploy ${command}`)
+    expect(unreachableHostAdvice(of, 'node3', state).join('\n')).toContain(`etcd-deploy ${command}`)
   })
 
   test.each<[string, ObservedState]>([
@@ -75,7 +75,7 @@ describe('advice that gives up a member or the cluster', () => {
     ['all hosts refuse the login', { hosts: new Map(['node1', 'node2', 'node3'].map((name) => [name, refused])) }],
     ['another member is connected to the host', observed({ node2, node3: away }, [toNode3])],
   ])('is not given if %s', (_, state) => {
-    expect(waysWithout(of, 'node3', state)).toEqual([])
+    expect(unreachableHostAdvice(of, 'node3', state)).toEqual([])
   })
 })
 
@@ -96,14 +96,18 @@ test('if the quorum is lost with two hosts, the commands lead to a new cluster w
       ['node3', away],
     ]),
   }
-  expect(waysWithout(of, 'node3', state)).toEqual([expect.stringMatching(/etcd-deploy recover --gone node2,node3$/)])
+  expect(unreachableHostAdvice(of, 'node3', state)).toEqual([
+    expect.stringMatching(/etcd-deploy recover --gone node2,node3$/),
+  ])
 })
 
 test('a learner does not count among the members that are left', () => {
   const left = (name: string, isLearner: boolean) =>
     host(of, name, { etcd: etcd(of, name, { healthy: false, members: undefined }, { isLearner }) })
   const hosts = new Map(Object.entries({ node1: left('node1', false), node2: left('node2', true), node3: away }))
-  expect(waysWithout(of, 'node3', { hosts })).toEqual([expect.stringMatching(/etcd-deploy recover --gone node3$/)])
+  expect(unreachableHostAdvice(of, 'node3', { hosts })).toEqual([
+    expect.stringMatching(/etcd-deploy recover --gone node3$/),
+  ])
 })
 
 describe('beside a lost host and a member without a leader', () => {
@@ -112,7 +116,9 @@ describe('beside a lost host and a member without a leader', () => {
   })
   const empty = stopped(of, 'node2')
   const advice = (second: ObservedHost) =>
-    waysWithout(of, 'node3', { hosts: new Map(Object.entries({ node1, node2: second, node3: away })) }).join('\n')
+    unreachableHostAdvice(of, 'node3', { hosts: new Map(Object.entries({ node1, node2: second, node3: away })) }).join(
+      '\n',
+    )
 
   test('a host without data leaves only a recovery', () => {
     expect(advice(empty)).toMatch(/^[^\n]+etcd-deploy recover --gone node3$/)

@@ -5,8 +5,9 @@ import type { ObservedHost, ObservedState } from '#observe/state.ts'
 import { checkQuota } from '#preflight/data/snapshot-fits.ts'
 import { quotaProblems } from '#preflight/quota.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
-import { ownChange, presentFiles } from '#session/stages/scope.ts'
+import { singleChange, presentFiles } from '#session/stages/scope.ts'
 import { openState } from '#state/state.ts'
+import { coded } from '../../facts.ts'
 import { errorsOf } from '../errors-of.ts'
 import { cluster, etcd, host, stopped } from '../observe/samples.ts'
 
@@ -118,23 +119,22 @@ test('a member can be replaced while the database has reached the quota of all m
 
 test.each([
   ['keeps', presentFiles, false],
-  ['writes', ownChange, true],
+  ['writes', singleChange, true],
 ] as const)('a command that %s the files of members, and a quota below the size', (_, scope, isRefused) => {
   const of = withQuota('100MiB')
   const provider = new EtcdProvider(
     { cluster: of, emit: () => {}, signal: new AbortController().signal, scope },
     openState(of),
   )
-  const messages = provider.check(observed(of, 150, 1024)).map(({ error }) => error.message)
-  expect(messages.some((message) => message.startsWith('the database has'))).toBe(isRefused)
+  const codes = provider.check(observed(of, 150, 1024)).map(({ error }) => error.code)
+  expect(codes.includes('quota-too-small')).toBe(isRefused)
 })
 
 test('a snapshot that is larger than the quota is not restored', () => {
   const snapshot = { file: '/s.db', sizeBytes: 150 * MiB + 32 }
   expect(errorsOf(checkQuota(withQuota(), snapshot))[0]).toBeUndefined()
   expect(errorsOf(checkQuota(withQuota('100MiB'), snapshot))[0]).toMatchObject({
-    message:
-      '/s.db has 151 MiB, more than the quota of 100 MiB in the inventory, so the cluster would reject all writes',
+    ...coded('quota-too-small', '/s.db', '151 MiB', '100 MiB', 'inventory'),
     exitCode: 3,
   })
 })

@@ -4,7 +4,7 @@ import { requiredUnits } from '#deployed/service/required-units.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import type { ProviderOptions } from '#session/stages/cluster-change.ts'
 import { clusterProblems } from '#session/stages/cluster-problems.ts'
-import { ownChange, presentFiles, someMembers, wholeInventory } from '#session/stages/scope.ts'
+import { singleChange, presentFiles, someMembers, wholeInventory } from '#session/stages/scope.ts'
 import { cluster, host } from '../observe/samples.ts'
 
 // oxfmt-ignore
@@ -40,11 +40,11 @@ const leaves = { name: 'node3' } as NonNullable<ProviderOptions['leaves']>
 test.each<[string, Partial<ProviderOptions>, string[]]>([
   ['up', { scope: wholeInventory }, ['node1 refuses', 'node2 refuses']],
   ['up --on', { scope: someMembers, on: new Set(['node3']) }, []],
-  ['upgrade', { scope: ownChange }, ['node1 refuses', 'node2 refuses']],
-  ['a renewal', { scope: ownChange, mayLackUnits: true }, ['node1 warns', 'node2 warns']],
+  ['upgrade', { scope: singleChange }, ['node1 refuses', 'node2 refuses']],
+  ['a renewal', { scope: singleChange, mayLackUnits: true }, ['node1 warns', 'node2 warns']],
   ['start', { scope: presentFiles }, ['node1 warns', 'node2 warns']],
-  ['member replace', { scope: ownChange, joins: 'node2' }, ['node1 warns', 'node2 refuses']],
-  ['member remove', { scope: ownChange, leaves }, ['node1 warns', 'node2 warns']],
+  ['member replace', { scope: singleChange, joins: 'node2' }, ['node1 warns', 'node2 refuses']],
+  ['member remove', { scope: singleChange, leaves }, ['node1 warns', 'node2 warns']],
 ])('a missing unit and %s', (_, change, expected) => {
   expect(judged(change)).toEqual(expected)
 })

@@ -4,7 +4,7 @@ import { layoutOf } from '#deployed/layout.ts'
 import { memberEnv } from '#deployed/member-env.ts'
 import type { Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { withoutGiven } from '#observe/foreign/service-environment.ts'
+import { withoutExternalVariables } from '#observe/foreign/service-environment.ts'
 import type { AddedToService, ReachedHost } from '#observe/state.ts'
 import { serviceProblems } from '#preflight/service.ts'
 import { cluster, host } from '../observe/samples.ts'
@@ -166,6 +166,6 @@ test('secrets are not printed', () => {
 test('a variable of a drop-in does not restart the member again and again', () => {
   const process = { executable: at.etcd, upS: 1, environment: { ETCD_NAME: 'node1', ETCD_LOG_LEVEL: 'debug' } }
   const added = { ...none, ...withLines('Environment=ETCD_LOG_LEVEL=debug ETCD_NAME=x') }
-  expect(withoutGiven(process, added, written.text).environment).toEqual({ ETCD_NAME: 'node1' })
-  expect(withoutGiven(process, none, written.text)).toBe(process)
+  expect(withoutExternalVariables(process, added, written.text).environment).toEqual({ ETCD_NAME: 'node1' })
+  expect(withoutExternalVariables(process, none, written.text)).toBe(process)
 })

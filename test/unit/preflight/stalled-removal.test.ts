@@ -5,7 +5,7 @@ import { withoutNode } from '#inventory/without-node.ts'
 import type { ObservedFile, ObservedHost } from '#observe/state.ts'
 import { stalledRemoval, votersDuring } from '#preflight/members/stalled-removal.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { progressOf } from '#session/operation/registry.ts'
+import { readOperationProgress } from '#session/operation/registry.ts'
 import { cluster, endpoint, etcd, host, stopped } from '../observe/samples.ts'
 
 const three = cluster()
@@ -41,7 +41,7 @@ test.each<[string, ObservedHost, ObservedHost, string | undefined, string]>([
 ])('the removal of one of two members after %s', async (_, node1, node2, needs, progress) => {
   const observed = observedOf({ node1, node2 })
   expect(stalledRemoval(one, record, observed)?.needs).toBe(needs)
-  expect((await progressOf(two, record, observed)).kind).toBe(progress)
+  expect((await readOperationProgress(two, record, observed)).kind).toBe(progress)
 })
 
 test('the leaving member counts as a voter while the other one waits for it', () => {

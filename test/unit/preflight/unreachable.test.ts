@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
-import { unreachable } from '#host/ssh-config/reach.ts'
+import { unreachableError } from '#host/ssh-config/reach.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { cluster } from '../observe/samples.ts'
 
-const ofNode = (code: string) => unreachable('node1', '10.0.0.1', 22, Object.assign(new Error(code), { code }))
+const ofNode = (code: string) => unreachableError('node1', '10.0.0.1', 22, Object.assign(new Error(code), { code }))
 
 test.each([
   ['ssh-refused', ofNode('ECONNREFUSED')],

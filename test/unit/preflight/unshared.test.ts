@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { fetchLine } from '#preflight/unshared.ts'
+import { stateFetchCommand } from '#preflight/unshared.ts'
 import { cluster } from '../observe/samples.ts'
 
 test.each([
@@ -10,5 +10,5 @@ test.each([
 ])('the advice to fetch the state keeps the login at %s, port %i', (host, port, expected) => {
   const of = cluster()
   const nodes = of.nodes.map((node) => ({ ...node, ssh: { ...node.ssh, user: 'deploy', host, port } }))
-  expect(fetchLine({ ...of, nodes }, 'node1')).toBe(`etcd-deploy state fetch ${expected}`)
+  expect(stateFetchCommand({ ...of, nodes }, 'node1')).toBe(`etcd-deploy state fetch ${expected}`)
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { givenFlags } from '#session/dialog.ts'
+import { answeringFlags } from '#session/dialog.ts'
 import { type ChangeOptions } from '#session/options.ts'
 
 test.each<[ChangeOptions, string[]]>([
@@ -14,5 +14,5 @@ test.each<[ChangeOptions, string[]]>([
     ['--yes', '--allow-downtime', '--accept-new-host-keys'],
   ],
 ])('%j answers only the questions of %j', (options, flags) => {
-  expect([...givenFlags(options)]).toEqual(flags)
+  expect([...answeringFlags(options)]).toEqual(flags)
 })

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import { downProvider } from '#features/cluster/down/provider.ts'
 import type { ObservedFile, ObservedHost, OtherEtcd, ReachedHost } from '#observe/state.ts'
+import { coded, naming } from '../../facts.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster()
@@ -18,7 +19,7 @@ const data: [string, ObservedFile] = ['/var/lib/etcd/member', { ...file, type: '
 function found(node1: ObservedHost) {
   const others = ['node2', 'node3'].map((name): [string, ObservedHost] => [name, host(of, name)])
   const problems = downProvider(of).check({ hosts: new Map([['node1', node1], ...others]) })
-  return problems.map(({ error }) => [error.host, error.exitCode, error.message])
+  return problems.map(({ error }) => error)
 }
 
 function halted(parts: Partial<ReachedHost>): ReachedHost {
@@ -35,7 +36,7 @@ test('down accepts a cluster of etcd-deploy, whether its members run or not', ()
 })
 
 test('down fails if a host is unreachable, because its member would remain', () => {
-  expect(found(away)).toMatchObject([['node3', 1, 'no answer']])
+  expect(found(away)).toMatchObject([{ host: 'node3', exitCode: 1, message: 'no answer' }])
 })
 
 test('down only warns of an unreachable host that is listed in --without', () => {
@@ -53,11 +54,11 @@ test('down refuses data that nothing assigns to this cluster', () => {
     { ...file, text: `# Managed by etcd-deploy for cluster ${of.name}; x\n` },
   ]
   for (const files of [new Map([data]), new Map([data, settings])])
-    expect(found(halted({ files, formed: undefined }))[0]).toEqual([
-      'node1',
-      3,
-      expect.stringMatching(/nothing shows that it belongs to/),
-    ])
+    expect(found(halted({ files, formed: undefined }))[0]).toMatchObject({
+      ...coded('foreign-data', of.name),
+      host: 'node1',
+      exitCode: 3,
+    })
 })
 
 test('down accepts the data of this cluster on a reinstalled host, by the cluster ID in its log', () => {
@@ -70,7 +71,11 @@ test('down accepts the data of this cluster on a reinstalled host, by the cluste
 
 test('down refuses data that another etcd uses, but accepts another etcd on the same ports', () => {
   const [problem] = found(halted({ others: [other({ folders: ['/var/lib/etcd/member'] })] }))
-  expect(problem).toEqual(['node1', 3, expect.stringMatching(/as unit my-etcd\.service, and uses the data in/)])
+  expect(problem).toMatchObject({
+    ...coded('foreign-etcd', 'my-etcd.service', '/var/lib/etcd/member'),
+    host: 'node1',
+    exitCode: 3,
+  })
   const beside = other({ folders: ['/srv/etcd/member'], listening: [{ address: '0.0.0.0', port: 2379 }] })
   expect(found(halted({ others: [beside] }))).toEqual([])
 })
@@ -78,5 +83,5 @@ test('down refuses data that another etcd uses, but accepts another etcd on the 
 test('down refuses settings of another cluster, which may use them', () => {
   const env: [string, ObservedFile] = [at.env, { ...file, text: '# Managed by etcd-deploy for cluster events; x\n' }]
   const [problem] = found({ ...stopped(of, 'node1'), formed: undefined, files: new Map([env]) })
-  expect(problem).toEqual(['node1', 3, '/etc/etcd holds the settings of cluster events, not of prod'])
+  expect(problem).toMatchObject({ host: 'node1', exitCode: 3, message: naming('/etc/etcd', 'events', 'prod') })
 })

@@ -13,8 +13,9 @@ import { readCertificates, signedBy } from '#pki/certificate.ts'
 import { createPki, openPki } from '#pki/open.ts'
 import type { ProviderOptions } from '#session/stages/cluster-change.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
-import { ownChange, wholeInventory } from '#session/stages/scope.ts'
+import { singleChange, wholeInventory } from '#session/stages/scope.ts'
 import { openState } from '#state/state.ts'
+import { coded } from '../../facts.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
 const dir = join(mkdtempSync(join(tmpdir(), 'removal-')), 'pki')
@@ -45,7 +46,7 @@ function observed(members = memberEntries(of), hosts: Record<string, ObservedHos
 async function providerOf(options: Partial<ProviderOptions>): Promise<EtcdProvider> {
   const { signal } = new AbortController()
   return EtcdProvider.open(
-    { cluster: rest, emit: () => {}, signal, scope: ownChange, ...options },
+    { cluster: rest, emit: () => {}, signal, scope: singleChange, ...options },
     openState(options.cluster ?? rest),
   )
 }
@@ -146,7 +147,7 @@ test('a removal ignores another member that is not in the inventory, but up refu
   expect(await leaving.prepare(observed(members), { purpose: 'plan' })).toBeDefined()
   const up = await providerOf({ cluster: of, scope: wholeInventory })
   await expect(up.prepare(observed(members), { purpose: 'plan' })).rejects.toMatchObject({
-    message: 'etcd has a member old that the inventory does not have',
+    ...coded('member-not-in-inventory', 'old'),
     next: expect.arrayContaining(['or, if the member is no longer needed: etcd-deploy member remove old']) as string[],
   })
 })
@@ -158,13 +159,12 @@ test('up warns about a removed member whose host is not cleaned up, unless the h
   await store?.records.rememberLeft({ node: node3, memberId: 'c3', since: '2026-11-20T10:00:00Z' })
   const warnings = async (of_: Cluster, now: ObservedState) => {
     const provider = await providerOf({ cluster: of_, scope: wholeInventory })
-    return provider
-      .check(now)
-      .filter(({ error }) => error.host === 'node3' && /still needs a cleanup/.test(error.message))
+    return provider.check(now).filter(({ error }) => error.host === 'node3' && error.code === 'host-not-cleaned')
   }
   const left = observed(memberEntries(rest), { node3: away })
   const [problem] = await warnings(rest, left)
-  expect(problem).toMatchObject({ warning: true })
+  expect(problem).toMatchObject({ warning: true, error: { code: 'host-not-cleaned' } })
+  expect(problem?.isNote).toBeUndefined()
   expect(problem?.error.message).toContain('2026-11-20')
   // Every command repeats this warning, so it has no script.
   expect(problem?.error.next).toEqual([

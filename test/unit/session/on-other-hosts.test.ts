@@ -9,7 +9,7 @@ import type { ObservedFile, ObservedHost, ObservedState, ReachedHost } from '#ob
 import { createPki } from '#pki/open.ts'
 import type { ProviderOptions } from '#session/stages/cluster-change.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
-import { ownChange, presentFiles, someMembers, wholeInventory } from '#session/stages/scope.ts'
+import { singleChange, presentFiles, someMembers, wholeInventory } from '#session/stages/scope.ts'
 import { openState } from '#state/state.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../observe/samples.ts'
 
@@ -63,7 +63,7 @@ test.each([
   ['up', wholeInventory],
   ['restart', presentFiles],
 ] as const)('if a host is away, the message names the command that leaves it out: %s', async (command, scope) => {
-  const [error] = await refusals(observed({ node3: away }), { scope, narrowable: command })
+  const [error] = await refusals(observed({ node3: away }), { scope, commandWithOn: command })
   expect(error?.next).toContain(`to leave this host out for now: etcd-deploy ${command} --on node1,node2`)
 })
 
@@ -123,5 +123,5 @@ test('only a run that starts the members of --on needs a quorum with them', asyn
   const down = of.nodes.map(({ name }) => [name, { ...stopped(of, name), files: whole, space }] as const)
   const [now, one] = [observed(Object.fromEntries(down)), new Set(['node1'])]
   expect(await refusals(now, { on: one, scope: someMembers })).toMatchObject([{ exitCode: 3 }])
-  expect(await refusals(now, { on: one, scope: ownChange })).toEqual([])
+  expect(await refusals(now, { on: one, scope: singleChange })).toEqual([])
 })

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 
-import { values } from '#observe/parse/values.ts'
+import { hostValueSchemas } from '#observe/parse/values.ts'
 import { beginOperation } from '#session/operation/record.ts'
 
 test.each([
@@ -10,5 +10,5 @@ test.each([
   vi.stubEnv('GITHUB_ACTOR', actor)
   onTestFinished(() => void vi.unstubAllEnvs())
   const { controller } = beginOperation({ name: 'upgrade', args: {}, finish: 'etcd-deploy upgrade' })
-  expect(values.controller.parse(controller).split('@')[0]).toBe(name)
+  expect(hostValueSchemas.controller.parse(controller).split('@')[0]).toBe(name)
 })

@@ -31,5 +31,5 @@ test('an earlier copy of a database stays until the next one is complete and val
   expect(readFileSync(file, 'latin1')).toBe('rescued')
   expect(await copyDatabase(sessionSending(newer, 0), 'node1', file)).toBe(true)
   expect(readFileSync(file, 'latin1').slice(0, -32)).toBe(newer)
-  expect(readdirSync(folder)).toEqual(['node1.db'])
+  expect(readdirSync(folder)).toEqual(['.gitignore', 'node1.db'])
 })

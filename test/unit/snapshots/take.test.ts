@@ -10,6 +10,7 @@ import { download } from '#snapshots/download.ts'
 import { parseHeader } from '#snapshots/save-script.ts'
 import { snapshotSources } from '#snapshots/take.ts'
 import { refuseExisting } from '#transfer/part-files.ts'
+import { coded } from '../../facts.ts'
 import { cluster, endpoint, etcd, host, reading, stopped } from '../observe/samples.ts'
 
 const three = cluster()
@@ -78,7 +79,7 @@ describe('a downloaded snapshot', () => {
     expect(readFileSync(file).equals(whole)).toBe(true)
     expect(saved.sha256).toBe(createHash('sha256').update(whole).digest('hex'))
     expect(statSync(file).mode & 0o777).toBe(0o600)
-    expect(readdirSync(folder)).toEqual(['backup.db'])
+    expect(readdirSync(folder)).toEqual(['.gitignore', 'backup.db'])
   })
 
   const flipped = Buffer.from(whole)
@@ -99,7 +100,7 @@ describe('a downloaded snapshot', () => {
   ])('is deleted on both machines after %s', async (_, chunks, ending, message) => {
     const from = printing(chunks, ending)
     await expect(downloaded(from)).rejects.toThrow(message)
-    expect(readdirSync(folder)).toEqual([])
+    expect(readdirSync(folder)).toEqual(['.gitignore'])
     expect(from.ran.at(-1)).toBe('remove the snapshot from the host')
   })
 
@@ -112,7 +113,7 @@ describe('a downloaded snapshot', () => {
     }
     await expect(downloaded(from)).rejects.toMatchObject({ exitCode: 2 })
     expect(readFileSync(file, 'utf8')).toBe('mine')
-    expect(readdirSync(folder)).toEqual(['backup.db'])
+    expect(readdirSync(folder)).toEqual(['.gitignore', 'backup.db'])
   })
 
   test.each([
@@ -176,6 +177,8 @@ describe('the member for a snapshot', () => {
 
   test('does not exist if no member answers, and the error shows the arithmetic', () => {
     const { observed } = reading(Object.fromEntries(three.nodes.map(({ name }) => [name, stopped(three, name)])))
-    expect(() => snapshotSources(three, observed)).toThrow(/quorum needs 2 of 3 members, 0 are healthy/)
+    expect(() => snapshotSources(three, observed)).toThrow(
+      expect.objectContaining(coded('no-snapshot-source', 2, 3, 0)),
+    )
   })
 })

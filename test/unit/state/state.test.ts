@@ -37,7 +37,12 @@ test('the operation record is beside the inventory, and each call reads it again
   const [mine, other] = [open(), open()]
   const file = join(folder, '.etcd-deploy/prod.operation.json')
   await other.record.write({ ...operation, onHosts: true, suspended: operation })
-  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({ ...operation, onHosts: true, beneath: operation })
+  expect(JSON.parse(readFileSync(file, 'utf8'))).toEqual({
+    version: 1,
+    ...operation,
+    onHosts: true,
+    beneath: operation,
+  })
   expect(await mine.record.read()).toEqual({ ...operation, onHosts: true, suspended: operation })
   await other.record.remove()
   expect([existsSync(file), await mine.record.read()]).toEqual([false, undefined])

@@ -7,6 +7,7 @@ import type { DesiredMember, DesiredState } from '#desired/state.ts'
 import type { Change } from '#engine/playbook.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { certificates } from '#steps/certificates.ts'
+import { worded } from '../../facts.ts'
 import { desiredState } from '../desired/samples.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
@@ -106,9 +107,8 @@ test('the error for a rejected certificate names the rejecting member and the co
   const errorOf = (change: Change<ObservedState> | undefined) => change?.explain?.(failure)
   expect(errorOf(certificates.next(wants, running)[0])).toMatchObject({
     host: 'node2',
-    message: expect.stringMatching(
-      /10\.0\.0\.3:2379 rejects .* previous ones were restored; no other member was changed/,
-    ),
+    code: 'certificate-rejected',
+    ...worded(/10\.0\.0\.3:2379 .*no other member/),
     answered: 'x509: certificate is not authorized for this name',
   })
   const duringRotation = errorOf(certificates.next({ ...wants, ca: 'issue from the new' }, running)[0])

@@ -2,16 +2,17 @@ import { describe, expect, test } from 'vitest'
 
 import { layoutOf, walDirOf } from '#deployed/layout.ts'
 import { managedHeader, unitText } from '#deployed/service/unit.ts'
-import type { FoundMember } from '#etcd/found-member.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
 import type { Cluster, Paths } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
 import type { ObservedFile, ReachedHost, ObservedState } from '#observe/state.ts'
-import { decideFormation } from '#preflight/bootstrap-state.ts'
+import { decideBootstrapState } from '#preflight/bootstrap-state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
 import { preflight } from '#preflight/hosts.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
+import { coded } from '../../facts.ts'
 import { errorsOf } from '../errors-of.ts'
 import { away, cluster, host, stopped } from '../observe/samples.ts'
 
@@ -44,9 +45,14 @@ function deployed(of: Cluster, { runs = true, data: given }: { runs?: boolean; d
 
 function refusals(desired: Cluster, observed: ObservedState, joins?: string, only?: string) {
   const among = only === undefined ? undefined : new Set([only])
-  const decided = decideFormation(desired, observed, pki, 'fresh', joins, { on: among })
+  const decided = decideBootstrapState(desired, observed, pki, 'fresh', joins, { on: among })
   return 'refused' in decided
-    ? errorsOf(decided.refused).map(({ host: on, message, next }) => ({ on, message, next: next.join('\n') }))
+    ? errorsOf(decided.refused).map(({ host: on, code, message, next }) => ({
+        on,
+        code,
+        message,
+        next: next.join('\n'),
+      }))
     : []
 }
 
@@ -55,33 +61,33 @@ describe('paths of a formed cluster were edited in the inventory', () => {
   const elsewhere = cluster({ paths: { data: '/data/etcd' } })
   const ownLog = cluster({ paths: { wal: '/fast/etcd' } })
 
-  test.each<[string, Cluster, Cluster, RegExp, RegExp]>([
+  test.each<[string, Cluster, Cluster, string[], RegExp]>([
     [
       'paths.data',
       plain,
       elsewhere,
-      /have their data in \/var\/lib\/etcd, but the inventory sets paths.data to \/data\/etcd/,
+      ['/var/lib/etcd', 'paths.data', '/data/etcd'],
       /mkdir -p \/data\/etcd && \[ ! -e \/data\/etcd\/member \] && mv -T \/var\/lib\/etcd\/member \/data\/etcd\/member'/,
     ],
     [
       'a new paths.wal',
       plain,
       ownLog,
-      /have their write-ahead log in \/var\/lib\/etcd\/member\/wal, but the inventory sets paths.wal to \/fast\/etcd/,
+      ['/var/lib/etcd/member/wal', 'paths.wal', '/fast/etcd'],
       /mv -T \/var\/lib\/etcd\/member\/wal \/fast\/etcd\/member'/,
     ],
     [
       'a deleted paths.wal',
       ownLog,
       plain,
-      /have their write-ahead log in \/fast\/etcd, but the inventory no longer sets paths.wal/,
+      ['/fast/etcd', 'no longer', 'paths.wal'],
       /mv -T \/fast\/etcd\/member \/var\/lib\/etcd\/member\/wal'/,
     ],
-  ])('%s: one refusal shows both directories and the commands that move the data', (_, before, now, message, move) => {
+  ])('%s: one refusal shows both directories and the commands that move the data', (_, before, now, values, move) => {
     for (const runs of [true, false]) {
       const [refused, ...more] = refusals(now, deployed(before, { runs }))
       expect(more).toEqual([])
-      expect(refused).toMatchObject({ on: 'node1, node2, node3', message: expect.stringMatching(message) })
+      expect(refused).toMatchObject({ on: 'node1, node2, node3', ...coded('data-path-changed', ...values) })
       expect(refused?.next).toMatch(move)
       expect(refused?.next).not.toMatch(/etcd-deploy down/)
     }
@@ -98,8 +104,7 @@ describe('paths of a formed cluster were edited in the inventory', () => {
     expect(more).toEqual([])
     expect(refused).toMatchObject({
       on: 'node3',
-      message:
-        'the running members have their data in /data/node3, but the inventory sets nodes.node3.paths.data to /srv/node3',
+      ...coded('data-path-changed', 'running', '/data/node3', 'nodes.node3.paths.data', '/srv/node3'),
       next: expect.stringMatching(/^restore nodes.node3.paths.data in the inventory: '\/data\/node3'\n/),
     })
     expect(refused?.next).toMatch(/exec --sudo --on node3 -- .* mv -T \/data\/node3\/member \/srv\/node3\/member/)
@@ -181,18 +186,18 @@ describe('another unit uses the settings of a member that is stopped', () => {
   const of = cluster()
   const at = layoutOf(of)
   const settings: ObservedFile = { ...directory, type: 'file', text: managedHeader(of) }
-  const messages = (unit: readonly [string, ObservedFile][]) => {
+  const errors = (unit: readonly [string, ObservedFile][]) => {
     const formerUnit = '/etc/systemd/system/etcd-backup.service'
     const on = { ...stopped(of, 'node1'), formerUnit, files: new Map([[at.env, settings], ...unit]) }
-    return errorsOf(checkForeignTraces(of, 'node1', on)).map(({ message }) => message)
+    return errorsOf(checkForeignTraces(of, 'node1', on))
   }
 
   test('is accepted if the unit of the member also exists', () => {
-    expect(messages([[at.unit, settings]])).toEqual([])
+    expect(errors([[at.unit, settings]])).toEqual([])
   })
 
   test('is the member under its previous service name if the unit of the member does not exist', () => {
-    expect(messages([])).toEqual([expect.stringMatching(/is etcd-backup.service on this host/)])
+    expect(errors([])).toMatchObject([coded('service-name-changed', 'etcd-backup.service', 'service.name')])
   })
 })
 
@@ -249,13 +254,16 @@ describe('members that run on deleted data', () => {
     const observed = { hosts: new Map(hosts).set('node3', { ...on, files: new Map([...on.files].slice(-1)) }) }
     expect(refusals(of, observed)[0]).toMatchObject({
       on: 'node3',
-      message: expect.stringMatching(/was deleted while/),
+      code: 'data-deleted',
     })
   })
 
   test('do not include a member in a container, whose directories the host does not have', () => {
     const on = { ...(deployed(of).hosts.get('node3') as ReachedHost), files: new Map() }
     const own = clusterOn(of, 'node3')
-    expect([on, { ...on, found: {} as FoundMember }].map((each) => runsOnDeletedData(own, each))).toEqual([true, false])
+    expect([on, { ...on, found: {} as UnmanagedMember }].map((each) => runsOnDeletedData(own, each))).toEqual([
+      true,
+      false,
+    ])
   })
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { reached, type ObservedFile, type ReachedHost } from '#observe/state.ts'
-import { giveData } from '#steps/directories.ts'
+import { changeDataOwner } from '#steps/directories.ts'
 import { cluster, host, stopped } from '../observe/samples.ts'
 
 const of = cluster({ paths: { wal: '/wal' } })
@@ -13,16 +13,16 @@ function withOwner(on: ReachedHost, owner: string): ReachedHost {
 
 test('the data of a reinstalled host is given to etcd once, with the log on its own disk', () => {
   const on = withOwner(stopped(of, 'node1'), 'UNKNOWN')
-  const [change] = giveData(of, 'node1', on)
+  const [change] = changeDataOwner(of, 'node1', on)
   expect(change?.script.args).toEqual(['etcd:etcd', '/var/lib/etcd/member', '/wal/member'])
   const after = change && reached(change.predict({ hosts: new Map([['node1', on]]) }), 'node1')
-  expect(after && giveData(of, 'node1', after)).toEqual([])
+  expect(after && changeDataOwner(of, 'node1', after)).toEqual([])
 })
 
 test('the data of a running member keeps its owner', () => {
-  expect(giveData(of, 'node1', withOwner(host(of, 'node1'), 'root'))).toEqual([])
+  expect(changeDataOwner(of, 'node1', withOwner(host(of, 'node1'), 'root'))).toEqual([])
 })
 
 test('data of the right owner needs no change', () => {
-  expect(giveData(of, 'node1', withOwner(stopped(of, 'node1'), 'etcd'))).toEqual([])
+  expect(changeDataOwner(of, 'node1', withOwner(stopped(of, 'node1'), 'etcd'))).toEqual([])
 })

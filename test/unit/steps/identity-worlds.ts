@@ -25,12 +25,12 @@ export interface World {
 const names = ['node1', 'node2', 'node3', 'node4', 'node5']
 
 export const worlds: fc.Arbitrary<World> = fc.integer({ min: 1, max: 5 }).chain((size) => {
-  const place = fc.nat(size)
+  const hostIndex = fc.nat(size)
   return fc.record({
     hosts: fc.tuple(
-      ...names.slice(0, size).map((own) =>
+      ...names.slice(0, size).map((usualName) =>
         fc.record({
-          name: fc.oneof({ weight: 6, arbitrary: fc.constant(own) }, fc.constantFrom(...names)),
+          name: fc.oneof({ weight: 6, arbitrary: fc.constant(usualName) }, fc.constantFrom(...names)),
           state: fc.oneof(
             { weight: 3, arbitrary: fc.constant('serves' as const) },
             fc.constantFrom('stopped' as const, 'away' as const),
@@ -41,11 +41,11 @@ export const worlds: fc.Arbitrary<World> = fc.integer({ min: 1, max: 5 }).chain(
     nodes: fc.subarray(names, { minLength: 1 }).chain((chosen) =>
       fc.tuple(
         ...chosen.map((name) =>
-          fc.oneof({ weight: 3, arbitrary: fc.constant(names.indexOf(name)) }, place).chain((at) =>
+          fc.oneof({ weight: 3, arbitrary: fc.constant(names.indexOf(name)) }, hostIndex).chain((at) =>
             fc.record({
               name: fc.constant(name),
               at: fc.constant(at),
-              ssh: fc.oneof({ weight: 4, arbitrary: fc.constant(at) }, place),
+              ssh: fc.oneof({ weight: 4, arbitrary: fc.constant(at) }, hostIndex),
             }),
           ),
         ),
@@ -67,16 +67,16 @@ export function entriesOf({ hosts }: World): MemberEntry[] {
   }))
 }
 
-const whole = cluster({
+const fullCluster = cluster({
   nodes: Object.fromEntries(names.map((name, index) => [name, { address: `10.0.0.${index + 1}` }])),
 })
 
 export function inventoryOf({ nodes }: World): Cluster {
   return {
-    ...whole,
+    ...fullCluster,
     nodes: nodes.flatMap(({ name, at }) => {
       const address = `10.0.0.${at + 1}`
-      return whole.nodes
+      return fullCluster.nodes
         .filter((node) => node.name === name)
         .map((node) => ({
           ...node,

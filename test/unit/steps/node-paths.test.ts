@@ -12,6 +12,7 @@ import { memberReplace } from '../../../playbooks/member-add.ts'
 import memberRemove from '../../../playbooks/member-remove.ts'
 import up from '../../../playbooks/up.ts'
 import upgrade from '../../../playbooks/upgrade.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 import { desiredState } from '../desired/samples.ts'
 import { cluster, etcd, host, memberEntries, stopped, unit } from '../observe/samples.ts'
 
@@ -40,7 +41,7 @@ const deployed = all((name) =>
   host(of, name, {
     files: new Map([`/data/${name}/member`, `/data/${name}/member/snap`].map((path) => [path, folder])),
     walEntries: ['member'],
-    upgrade: { snapshotIndex: 0n, waiting: '3.6.18', installed: '3.6.18', freeKiB: Infinity },
+    upgrade: { snapshotIndex: 0n, waiting: usualRelease, installed: usualRelease, freeKiB: Infinity },
   }),
 )
 const withoutNode3 = all((name) => ({

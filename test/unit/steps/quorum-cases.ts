@@ -57,9 +57,9 @@ export const cases: Record<string, (mixture: Mixture) => Case> = {
   upgrade: (mixture) => {
     const { inventory, from, playbook } = plain(upgrade({ past: 1000n }), { version: '3.7.5' })(mixture)
     const asked = { snapshotIndex: 0n, waiting: '3.7.5', installed: '3.6.18', freeKiB: Infinity }
-    const hosts = [...from.hosts].map(([name, on]): [string, ObservedHost] => [
+    const hosts = [...from.hosts].map(([name, hostState]): [string, ObservedHost] => [
       name,
-      on.kind === 'reached' ? { ...on, upgrade: asked } : on,
+      hostState.kind === 'reached' ? { ...hostState, upgrade: asked } : hostState,
     ])
     return { inventory, playbook, from: { hosts: new Map(hosts) } }
   },
@@ -103,12 +103,12 @@ export function replaces(mixture: Mixture): Case | 'refused' {
 
 /** `member remove` for the last node, which may be in any state, also unreachable. */
 export function removes(mixture: Mixture): Case | 'refused' {
-  const whole = ofSize(sizeOf(mixture))
-  const from = observedIn(whole, mixture)
+  const fullCluster = ofSize(sizeOf(mixture))
+  const from = observedIn(fullCluster, mixture)
   const name = `node${sizeOf(mixture)}`
-  const removed = leaverNamed(whole, name, from, undefined)
-  if (removed === undefined || leavingProblems(whole, removed, from).some(({ warning }) => warning !== true))
+  const removed = leaverNamed(fullCluster, name, from, undefined)
+  if (removed === undefined || leavingProblems(fullCluster, removed, from).some(({ warning }) => warning !== true))
     return 'refused'
-  const inventory = { ...whole, nodes: whole.nodes.filter((node) => node.name !== name) }
+  const inventory = { ...fullCluster, nodes: fullCluster.nodes.filter((node) => node.name !== name) }
   return { playbook: memberRemove, inventory, from, leaves: removed }
 }

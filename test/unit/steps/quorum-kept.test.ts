@@ -7,7 +7,7 @@ import { withHost, type ObservedState } from '#observe/state.ts'
 import { runs } from '../../long-run.ts'
 import { desiredState } from '../desired/samples.ts'
 import { adds, cases, removes, replaces } from './quorum-cases.ts'
-import { formed, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
+import { bootstrapped, mixtures, ofSize, observedIn, type Mixture } from './quorum-states.ts'
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
 
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
@@ -70,7 +70,7 @@ describe('the properties can fail', () => {
     (_, caseOf) => {
       const { playbook, inventory, from, at } = caseOf(all(3))
       const taken = playbook.stages.flatMap((stage) => {
-        const desired = desiredState(at?.(stage.target) ?? inventory, from, formed)
+        const desired = desiredState(at?.(stage.target) ?? inventory, from, bootstrapped)
         return stage.steps.flatMap((step) => interrupted(nextWave([step], desired, from), from))
       })
       expect(taken.length).toBeGreaterThan(0)
@@ -82,7 +82,11 @@ describe('the properties can fail', () => {
       const found = removes(mixture)
       if (found === 'refused') return undefined
       const { playbook, inventory, from, leaves = expect.fail() } = found
-      const wave = nextWave(playbook.stages[0]?.steps ?? [], { ...desiredState(inventory, from, formed), leaves }, from)
+      const wave = nextWave(
+        playbook.stages[0]?.steps ?? [],
+        { ...desiredState(inventory, from, bootstrapped), leaves },
+        from,
+      )
       return voting(wave.reduce((state, change) => change.predict(state), from)).size
     }
     expect(left(all(3))).toBe(2)
@@ -93,7 +97,7 @@ describe('the properties can fail', () => {
   test('a removal that loses the quorum is found', () => {
     const of = ofSize(3)
     const from = observedIn(of, { ...all(3), members: ['healthy', 'stopped', 'healthy'] })
-    const desired = { ...desiredState(of, from, formed), leaves: { name: 'node3', id: 'id-node3' } }
+    const desired = { ...desiredState(of, from, bootstrapped), leaves: { name: 'node3', id: 'id-node3' } }
     expect(harmOf(from, nextWave([leaveCluster], desired, from))).toMatch(/1 healthy of 2$/)
   })
 

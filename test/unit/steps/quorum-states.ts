@@ -46,7 +46,7 @@ export function ofSize(size: number, parts: Record<string, unknown> = {}): Clust
   return cluster({ nodes: Object.fromEntries(names.map((n) => [`node${n}`, { address: `10.0.0.${n}` }])), ...parts })
 }
 
-export const formed = { kind: 'formed', token: 't', clusterId: 'cc' } as const
+export const bootstrapped = { kind: 'formed', token: 't', clusterId: 'cc' } as const
 
 /** The observed state of members that run with the inventory `of`. Members that differ have an additional variable. */
 export function observedIn(of: Cluster, { members, differ, leader }: Mixture): ObservedState {
@@ -61,7 +61,7 @@ export function observedIn(of: Cluster, { members, differ, leader }: Mixture): O
   const healthy = of.nodes.filter((_, index) => members[index] === 'healthy').map(({ name }) => name)
   const leads = healthy[leader % Math.max(1, healthy.length)]
   const bare: ObservedState = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  const runs = desiredState(of, bare, formed)
+  const runs = desiredState(of, bare, bootstrapped)
   const hosts = of.nodes.map(({ name }, index): [string, ObservedHost] => {
     const more = differ[index] === true ? { ETCD_FORMER: 'yes', DEPLOYED_TRUST: 'former' } : {}
     const environment = { ...runs.members.get(name)?.environment, ...more }

@@ -8,7 +8,7 @@ import { guard } from '#preflight/quorum/restart.ts'
 import type { Playbook } from '#steps/playbook.ts'
 import { startMember, waitForMember } from '#steps/scripts/start-and-restart.ts'
 import { desiredState } from '../desired/samples.ts'
-import { formed } from './quorum-states.ts'
+import { bootstrapped } from './quorum-states.ts'
 
 /** A playbook, the initial state of the cluster, and the inventory for each stage. */
 export interface Case {
@@ -24,8 +24,10 @@ type Voting = 'healthy' | 'may vote' | 'down'
 
 /** Computes the voters from the member list and the hosts. This is independent of `voters` in src, which the quorum check uses. */
 export function voting(observed: ObservedState): Map<string, Voting> {
-  const hosts = [...observed.hosts].flatMap(([name, on]) => (on.kind === 'reached' ? [{ name, on }] : []))
-  const list = hosts.find(({ on }) => on.etcd?.members !== undefined)?.on.etcd?.members ?? []
+  const hosts = [...observed.hosts].flatMap(([name, hostState]) =>
+    hostState.kind === 'reached' ? [{ name, on: hostState }] : [],
+  )
+  const list = hosts.find(({ on: hostState }) => hostState.etcd?.members !== undefined)?.on.etcd?.members ?? []
   return new Map(
     list
       .filter(({ isLearner }) => !isLearner)
@@ -36,11 +38,11 @@ export function voting(observed: ObservedState): Map<string, Voting> {
   )
 }
 
-function stateOf(on: ReachedHost | undefined): Voting {
-  if (on === undefined) return 'may vote'
-  if (on.etcd?.healthy === true) return 'healthy'
-  if (on.process === undefined || on.unit.active !== 'active') return 'down'
-  return on.etcd?.status !== undefined && on.etcd.status.leader === undefined ? 'down' : 'may vote'
+function stateOf(hostState: ReachedHost | undefined): Voting {
+  if (hostState === undefined) return 'may vote'
+  if (hostState.etcd?.healthy === true) return 'healthy'
+  if (hostState.process === undefined || hostState.unit.active !== 'active') return 'down'
+  return hostState.etcd?.status !== undefined && hostState.etcd.status.leader === undefined ? 'down' : 'may vote'
 }
 
 /** Finds the members whose process a change ends or replaces, independent of `takesDown` and of the wording. */
@@ -67,22 +69,22 @@ export function walk(
   { playbook, inventory, from, at, joins, leaves }: Case,
   allowDowntime = false,
 ): string | undefined {
-  let now = from
+  let current = from
   for (const stage of playbook.stages) {
     const of = at?.(stage.target) ?? inventory
     const coming = { ...(joins === undefined ? {} : { joins }), ...(leaves === undefined ? {} : { leaves }) }
-    const desired = { ...desiredState(of, now, formed), ...coming }
+    const desired = { ...desiredState(of, current, bootstrapped), ...coming }
     for (let number = 0; ; number++) {
       if (number > 200) return 'the plan never ends'
-      const wave = planned(() => nextWave(stage.steps, desired, now))
+      const wave = planned(() => nextWave(stage.steps, desired, current))
       if (wave === 'refused') return undefined
       if (wave.length === 0) break
       const down = wave.find(({ takesDown }) => takesDown !== undefined)
-      const refusal = down && guard(of, down, now)
+      const refusal = down && guard(of, down, current)
       if (refusal !== undefined && !(refusal.allowedBy !== undefined && allowDowntime)) return undefined
-      const wrong = refusal === undefined ? harmOf(now, wave) : undefined
+      const wrong = refusal === undefined ? harmOf(current, wave) : undefined
       if (wrong !== undefined) return `${stage.name}: ${wrong}`
-      now = wave.reduce((state, change) => change.predict(state), now)
+      current = wave.reduce((state, change) => change.predict(state), current)
     }
   }
   return undefined

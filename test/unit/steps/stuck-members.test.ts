@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import type { Formation } from '#desired/formation.ts'
+import type { BootstrapState } from '#desired/formation.ts'
 import type { DesiredState } from '#desired/state.ts'
 import { allWaves } from '#engine/plan.ts'
 import type { ReachedHost } from '#observe/state.ts'
@@ -9,9 +9,9 @@ import restart from '../../../playbooks/restart.ts'
 import { cluster, etcd, host, unit } from '../observe/samples.ts'
 
 const of = cluster()
-const formed: Formation = { kind: 'formed', token: 't', clusterId: 'cc' }
+const formed: BootstrapState = { kind: 'formed', token: 't', clusterId: 'cc' }
 
-function desiredState(formation: Formation = formed): DesiredState {
+function desiredState(formation: BootstrapState = formed): DesiredState {
   const members = of.nodes.map((node) => [node.name, { node, environment: {} }] as const)
   return { cluster: of, formation, members: new Map(members) } as unknown as DesiredState
 }
@@ -28,7 +28,7 @@ function observed(...hosts: [string, ReachedHost][]) {
 }
 
 describe('up', () => {
-  const made = (now: ReturnType<typeof observed>, formation: Formation = formed) =>
+  const made = (now: ReturnType<typeof observed>, formation: BootstrapState = formed) =>
     start.next(desiredState(formation), now).map(({ host: name, what }) => `${name}: ${what}`)
 
   test.each<[string, number, string, string]>([

@@ -11,7 +11,7 @@ import { copiedBackups, copiesIn } from '#features/past/backups/copies.ts'
 import { parseBackups } from '#features/past/backups/parse-backups.ts'
 import { listingWarnings } from '#features/past/backups/read-backups.ts'
 import { parseStatus } from '#features/recovery/on-hosts/examine-databases.ts'
-import { parseFound } from '#observe/data/host-file.ts'
+import { parseHostFile } from '#observe/data/host-file.ts'
 import { isKeptFolder, parseHeader } from '#snapshots/save-script.ts'
 import { cluster } from '../observe/samples.ts'
 import { sampleSession } from '../session/sample-session.ts'
@@ -207,7 +207,7 @@ describe('the answers around a download', () => {
     [`1 2 ${known}${marker}\n`, undefined],
     [`1 ${huge} ${known}\n`, undefined],
   ])('the place of a database: %#', (output, path) => {
-    expect(parseFound(output, known, data)?.path).toBe(path)
+    expect(parseHostFile(output, known, data)?.path).toBe(path)
   })
 
   test.each(['', 'null', `{"hash":1,"revision":"${marker}"}`, `{"hash":1,"revision":${huge}}`])(
@@ -221,7 +221,7 @@ describe('the answers around a download', () => {
       fc.property(start, fc.string({ unit: 'binary-ascii' }), fc.constantFrom('', '/snap/db'), (...parts) => {
         const { sizeBytes = 0, notRead = '' } = parseHeader(parts.join('')) ?? {}
         expect(`${sizeBytes} ${notRead}`).toMatch(/^\d{1,15} \P{Cc}*$/u)
-        const { path = known } = parseFound(parts.join(''), known, data) ?? {}
+        const { path = known } = parseHostFile(parts.join(''), known, data) ?? {}
         expect(path).toMatch(/^\/var\/lib\/etcd\/member[\w.-]*\/snap\/db$/)
       }),
       { numRuns: 200 },

@@ -12,7 +12,7 @@ import { upgrade } from '#features/upgrade/command.ts'
 import { connectAll } from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { endpoints, wished } from '#inventory/move.ts'
+import { onlyEndpoints, endpointsAfterMove } from '#inventory/move.ts'
 import { bundleOf } from '#pki/certificate.ts'
 import { createPki } from '#pki/open.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -65,10 +65,10 @@ function claim(record: object, hosts = ['node1', 'node2', 'node3']): void {
 type Command = (options: { inventory: string; json: true; yes: true }) => Promise<number>
 
 /** Returns the record with which the command would resume. */
-async function resumed(command: Command, keys: object = {}): Promise<BeforeRun['own'] | 'refused'> {
-  let own: BeforeRun['own']
+async function resumed(command: Command, keys: object = {}): Promise<BeforeRun['resumedRecord'] | 'refused'> {
+  let own: BeforeRun['resumedRecord']
   vi.mocked(runOperation).mockImplementation((session, options, operation) =>
-    real.runOperation(session, options, { ...operation, decide: async (found) => void (own = found.own) }),
+    real.runOperation(session, options, { ...operation, decide: async (found) => void (own = found.resumedRecord) }),
   )
   const code = await command({ inventory: (await inventoryWith('job', keys)).file, json: true, yes: true })
   if (code === 3 && printed.includes('"code":"operation-claimed"')) return 'refused'
@@ -196,8 +196,8 @@ describe.each<[string, Command]>([
   ['member replace', (options) => memberReplace('node3', options)],
 ])('%s without the address', (name, command) => {
   test.each([true, false])('needs the new one in the inventory and the old one in pki/: %s', async (isInPki) => {
-    const from = endpoints(cluster.nodes[2] ?? expect.fail())
-    const to = wished(from, { node: 'node3', address: '10.0.0.9' })
+    const from = onlyEndpoints(cluster.nodes[2] ?? expect.fail())
+    const to = endpointsAfterMove(from, { node: 'node3', address: '10.0.0.9' })
     if (isInPki) await store.records.recordMembers(cluster.nodes)
     claim({ name, args: { node: 'node3', id: 'a3', moves: [{ node: 'node3', from, to }] } })
     const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' }, node3: { address: '10.0.0.9' } }

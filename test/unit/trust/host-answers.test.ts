@@ -4,19 +4,19 @@ import { describe, expect, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import { AnotherRun } from '#engine/locks.ts'
 import { parseEndpointStatus, parseMemberList } from '#etcd/etcdctl-output.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import { readAdopted } from '#features/adoption/adopted.ts'
 import { presumedMembers } from '#features/adoption/survey/presumed-members.ts'
 import { phaseIn } from '#features/exec/marks.ts'
 import { mergeHistories } from '#features/history/merge.ts'
 import { newestRecord } from '#features/maintain/last-run.ts'
 import { readUpgrade } from '#features/upgrade/probe.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { readProcesses } from '#found/processes.ts'
 import { sourcesTowards } from '#observe/certificate-addresses.ts'
 import { pathsInUse } from '#observe/foreign/ownership.ts'
-import { givenVariables } from '#observe/foreign/service-environment.ts'
-import { readFormed } from '#observe/parse/files.ts'
+import { externalVariables } from '#observe/foreign/service-environment.ts'
+import { parseBootstrapMarker } from '#observe/parse/files.ts'
 import { readHost } from '#observe/parse/host.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
 import type { ReachedHost } from '#observe/state.ts'
@@ -76,20 +76,20 @@ const answers: Answer[] = [
   ['the name of a member, for commands and entries of the inventory', 'word', 'etcd-1', (name) => member({ name })?.name],
   ['a peer URL, for commands and SSH', 'word', 'a.example', (text) => member({ peerURLs: [`https://${text}:2380`] })?.peerUrls],
   ['a client URL, for etcdctl on other hosts', 'word', 'a.example', (text) => member({ clientURLs: [`https://b/${text}`] })?.clientUrls],
-  ['an address in the settings, for change-ip', 'word', 'a.example', (text) => placeIn(`https://${text}:2380`)?.address],
+  ['an address in the settings, for change-ip', 'word', 'a.example', (text) => socketAddressIn(`https://${text}:2380`)?.address],
   ['the version of a member, for upgrade', 'word', '3.7.0-rc.1', (version) => endpoint({ version })?.version],
   ['its storage version', 'word', '3.6.0', (storageVersion) => endpoint({ storageVersion })?.storageVersion],
   ['its downgrade', 'word', '3.5.0', (targetVersion) => endpoint({ downgradeInfo: { targetVersion } })?.downgradeTo],
   ['the version of pushed binaries', 'word', '3.6.18', (text) => pushedVersion(of, withFile(at.binarySums, `# etcd ${text}`))],
   ['the version of the installed binary', 'word', '3.6.18', (text) => readUpgrade(output(`installed ${text}`)).installed],
-  ['the ID of the cluster, for pki/ and file names', 'word', 'c0ffee', (clusterId) => readFormed(JSON.stringify({ clusterId })).clusterId],
-  ['its token, for the settings of other members', 'word', 'c0ffee', (token) => readFormed(JSON.stringify({ token })).token],
+  ['the ID of the cluster, for pki/ and file names', 'word', 'c0ffee', (clusterId) => parseBootstrapMarker(JSON.stringify({ clusterId })).clusterId],
+  ['its token, for the settings of other members', 'word', 'c0ffee', (token) => parseBootstrapMarker(JSON.stringify({ token })).token],
   ['a host name, for certificates', 'word', 'a.example', (text) => probed('names', text)?.hostNames],
   ['a package, for commands', 'word', 'etcd-server', (text) => probed('packages', `${text} install`)?.packages?.map(({ name }) => name)],
   ['a variable of systemd, for commands', 'word', 'NAME', (text) => Object.keys(probed('manager', `"ETCD_${text}=1"`)?.added?.environment ?? {})],
   ['the paths in the unit, for commands', 'word', '/srv/etcd', (text) => Object.values(pathsInUse(of, unit(text)) ?? {})],
   ['the version of a found etcd, for the inventory', 'word', '3.4.1', (text) => found(`version ${text}`)?.version],
-  ['the name of a found member', 'word', 'etcd-1', (name) => presumedMembers([{ settings: { name } } as unknown as FoundEtcd]).members[0]?.name],
+  ['the name of a found member', 'word', 'etcd-1', (name) => presumedMembers([{ settings: { name } } as unknown as UnmanagedEtcd]).members[0]?.name],
   ['the version before a conversion', 'word', '3.4.1', (version) => readAdopted(of, withFile(at.adopted, JSON.stringify({ ...adopted, version })))?.version],
   ['the mark of exec --rolling', 'word', 'must-run', phaseIn],
   ['the controller of maintain', 'word', 'laptop', (controller) => maintainedOn({ ...maintained, lastRun: { ...run, controller } })?.lastRun.controller],
@@ -119,7 +119,7 @@ test.each<[string, object, (text: string) => unknown]>([
     [{ Endpoint: '', Status: { header, version: '3.6.18' } }],
     (text) => parseEndpointStatus(text)?.version,
   ],
-  ['the record of the cluster', { cluster: 'prod', clusterId: 'cc', token: 't', formedAt: time }, readFormed],
+  ['the record of the cluster', { cluster: 'prod', clusterId: 'cc', token: 't', formedAt: time }, parseBootstrapMarker],
   ['the record of a conversion', adopted, (text) => readAdopted(of, withFile(at.adopted, text))],
   [
     'the record of maintain',
@@ -203,7 +203,7 @@ test('a flood of spaces, or a pattern with many wildcards, does not stall the co
   const cpuMs = cpuStopwatch()
   cleanLine(`a${' '.repeat(200_000)}b`)
   const dropIns = [{ path: '/a.conf', text: `[Service]\nEnvironmentFile=/${'*a'.repeat(8)}b\n` }]
-  givenVariables(
+  externalVariables(
     { dropIns, environmentFiles: [{ path: `/${'a'.repeat(50)}`, text: '' }], environment: {}, environmentLines: [] },
     '',
   )

@@ -17,7 +17,7 @@ import { upgrade } from '#features/upgrade/command.ts'
 import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { endpoints, wished } from '#inventory/move.ts'
+import { onlyEndpoints, endpointsAfterMove } from '#inventory/move.ts'
 import { createPki, openPki } from '#pki/open.ts'
 import { writeOperation } from '#state/record-file.ts'
 import { FakeCluster } from '../cli/fake-cluster.ts'
@@ -89,8 +89,8 @@ function editWithCode() {
 }
 
 function moveTo(address: string, advertise = [address]) {
-  const from = endpoints(node3())
-  const to = wished(from, { node: 'node3', address })
+  const from = onlyEndpoints(node3())
+  const to = endpointsAfterMove(from, { node: 'node3', address })
   return [{ node: 'node3', from, to: { ...to, client: { ...to.client, advertise } } }]
 }
 

@@ -22,10 +22,11 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { Secret } from '#base/secret.ts'
 import { sharedStatesIn } from '#deployed/shared-state-path.ts'
 import { digestOf } from '#features/state/files.ts'
-import { newKey, seal, type StateKey } from '#features/state/format/keyring.ts'
-import { openSealed, type Opened } from '#features/state/format/stored.ts'
+import { packArchive, unpackArchive } from '#features/state/format/archive.ts'
+import { newKey, seal, unseal, type StateKey } from '#features/state/format/keyring.ts'
+import { openSealed, type OpenedState } from '#features/state/format/stored.ts'
 import { longestHistory } from '#features/state/history.ts'
-import { HostShelves, idIn } from '#features/state/hosts/shelves.ts'
+import { HostStateFiles, idIn } from '#features/state/hosts/shelves.ts'
 import { newestCopy } from '#features/state/takeover/copies.ts'
 import type { RunOptions } from '#host/host.ts'
 import { cpuStopwatch } from '../../clock.ts'
@@ -101,7 +102,7 @@ describe('before the authentication', () => {
       })
     const connections = new Map([['node1', { kind: 'connected', host: { run } } as never]])
     const reach = { connections, signal: AbortSignal.timeout(4000), timeoutMs: () => (size === 1 ? 10 : 60_000) }
-    await expect(new HostShelves(reach, '/state').download('node1')).rejects.toMatchObject({
+    await expect(new HostStateFiles(reach, '/state').download('node1')).rejects.toMatchObject({
       answered: expect.stringContaining(answered),
     })
   })
@@ -139,6 +140,7 @@ describe('after the authentication', () => {
     expect(await vault.open(good)).toMatchObject({ serial: 1 })
     expect(await vault.open(await sealedWith({ keys: { format: 2, identity } }))).toMatchObject({ identity })
     await expect(vault.open(await sealedWith({ keys: { format: 3, serial: {} } }))).rejects.toThrow('newer etcd-deploy')
+    await expect(vault.open(await sealedWith(withIndex({ version: 5 })))).rejects.toThrow('newer etcd-deploy')
   })
 
   test.for<[string, Content]>([
@@ -216,8 +218,8 @@ describe('after the authentication', () => {
 
 describe('the state of an earlier cluster with the same name and passphrase', () => {
   /** Its serial is so high that all states of a young cluster are older than its whole history. */
-  async function earlier(format: 1 | 2 = 2): Promise<Opened> {
-    const { identity, ...first } = await new Controller(new Map()).create()
+  async function earlier(format: 1 | 2 = 2): Promise<OpenedState> {
+    const { identity = '', ...first } = await new Controller(new Map()).create()
     const history = Array.from({ length: longestHistory }, (_entry, at) => ({
       ...entry,
       id: randomBytes(32).toString('hex'),
@@ -225,7 +227,8 @@ describe('the state of an earlier cluster with the same name and passphrase', ()
     }))
     const { cluster, parent } = first
     const old = { ...about, at: '2020-01-01T00:00:00.000Z', cluster, parent, inventory, serial: 1500, history }
-    return vault.seal({ ...old, ...(format === 2 && identity !== undefined && { identity }) }, first.files, first.key)
+    const state = await vault.seal({ ...old, identity }, first.files, first.key)
+    return format === 1 ? inFirstFormat(state) : state
   }
 
   test.for([1, 2] as const)('in format %i is ignored on one host, also by a new controller', async (format) => {
@@ -258,8 +261,7 @@ describe('the state of an earlier cluster with the same name and passphrase', ()
 })
 
 test('a state without an identity gets one with its next change, even in a fork, and keeps it', async () => {
-  const { files, key: its, cluster, parent, history } = await new Controller(new Map()).create()
-  const { sealed } = await vault.seal({ ...about, cluster, parent, history, inventory }, files, its)
+  const { sealed } = await inFirstFormat(await new Controller(new Map()).create())
   const disks = new Map(hostNames.map((host) => [host, sealed]))
   const [ana, ben] = [new Controller(disks), new Controller(disks)]
   const { identity } = await ana.change(() => ana.issue('one'), { hosts: ['node1'] })
@@ -336,6 +338,16 @@ async function sealedWith(content: Content): Promise<Buffer> {
   return seal(await archiveWith(content), key)
 }
 
+/** The same state as 1.0.0 has stored it, without an identity. */
+async function inFirstFormat(state: OpenedState): Promise<OpenedState> {
+  const unsealed = await unseal(state.sealed, async () => [state.key.passphrase])
+  const entries = new Map(typeof unsealed === 'string' ? expect.fail(unsealed) : await unpackArchive(unsealed.plain))
+  const stored = { ...JSON.parse(String(entries.get('state.json'))), format: 1, identity: undefined }
+  entries.set('state.json', Buffer.from(JSON.stringify(stored)))
+  const opened = await vault.open(await seal(await packArchive(entries), state.key))
+  return typeof opened === 'string' ? expect.fail(opened) : opened
+}
+
 /** The last copy gets the latest name. */
 function folderWith(copies: readonly Buffer[]): string {
   const folder = temporaryFolder()
@@ -349,6 +361,6 @@ function takeover(isConfirmed: boolean): Parameters<typeof newestCopy>[0] {
   return { options: {}, vault, ask: { confirm: async () => isConfirmed } as never, emit: () => {} }
 }
 
-function newestOf(copies: readonly Buffer[], isConfirmed = false): Promise<Opened> {
+function newestOf(copies: readonly Buffer[], isConfirmed = false): Promise<OpenedState> {
   return newestCopy(takeover(isConfirmed), folderWith(copies))
 }

@@ -5,6 +5,7 @@ import type { RunEvent } from '#engine/events.ts'
 import { noColors } from '#ui/colors.ts'
 import { jsonLine } from '#ui/json.ts'
 import { plainRenderer } from '#ui/plain.ts'
+import { usualRelease } from '../../lab/releases/versions.ts'
 
 let nowMs = 0
 let text = ''
@@ -19,7 +20,7 @@ function play(events: RunEvent[], verbose = false): string[] {
   return text.split('\n').slice(0, -1)
 }
 
-const begin = { type: 'run-begin' as const, command: 'up', cluster: 'prod', version: '3.6.18', nodes: ['node1'] }
+const begin = { type: 'run-begin' as const, command: 'up', cluster: 'prod', version: usualRelease, nodes: ['node1'] }
 const summary = {
   durationMs: 1000,
   changed: [],
@@ -46,7 +47,7 @@ test('every event is one line with its time', () => {
     { type: 'warning', host: 'node1', message: 'clock is ahead', next: ['Start chrony.'] },
   ])
   expect(lines).toEqual([
-    '2026-03-01T12:00:00Z up prod: etcd 3.6.18, 1 host: node1',
+    `2026-03-01T12:00:00Z up prod: etcd ${usualRelease}, 1 host: node1`,
     '2026-03-01T12:00:00Z node1: write unit (differs), takes node1 down temporarily',
     '2026-03-01T12:00:00Z node1: write unit: failed after 1.2 s: disk full',
     '2026-03-01T12:00:00Z read 1 host, not reached: node2',

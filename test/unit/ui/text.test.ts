@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 
-import { clean, cleanLine, cut, lastLines, pad, widthOf, wrap } from '#ui/text.ts'
+import { clean, cleanLine, truncate, lastLines, pad, widthOf, wrap } from '#ui/text.ts'
 import { cpuStopwatch } from '../../clock.ts'
 
 describe("a host's text is cleaned:", () => {
@@ -56,10 +56,10 @@ describe('width', () => {
   })
 
   test('a text is cut to the given width, and only if it is too long', () => {
-    expect(cut('abcdef', 6)).toBe('abcdef')
-    expect(cut('abcdef', 5)).toBe('abcd…')
-    expect(cut('大小大小', 6)).toBe('大小…')
-    expect(cut('abc', 0)).toBe('')
+    expect(truncate('abcdef', 6)).toBe('abcdef')
+    expect(truncate('abcdef', 5)).toBe('abcd…')
+    expect(truncate('大小大小', 6)).toBe('大小…')
+    expect(truncate('abc', 0)).toBe('')
   })
 
   test('padding depends on the number of columns, not of characters', () => {

@@ -1,37 +1,51 @@
 import { manual } from '#base/manual.ts'
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { suggest } from '#base/suggest.ts'
 import { starterText } from '#etcd/found-member.ts'
 import { caKeyOf } from '#found/access.ts'
 import { issuerOf, peerIssuerOf } from '#found/admission.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { installerOf } from './installer.ts'
 import { holdPackages, renewApiserverClient } from './offers.ts'
 
-/** Reports what could still destroy a converted cluster, what its clients need, and where the CA's key has copies. */
+/**
+ * The closing report of a conversion, in which members that another tool had set up became units of etcd-deploy. It
+ * says which commands of that tool could still destroy the cluster, what its clients need, and where the CA's key has
+ * copies. It also offers to put packages on hold and to renew the client certificate of kube-apiserver. `etcds`
+ * describes the members as they ran before.
+ */
 export async function reportAftermath(
   session: Session,
-  etcds: ReadonlyMap<NodeName, FoundEtcd>,
+  etcds: ReadonlyMap<NodeName, UnmanagedEtcd>,
   observed: ObservedState,
-  isForPeople: boolean,
+  printsText: boolean,
 ): Promise<void> {
   const { cluster, emit, answer } = session
-  const left = reachedHosts(observed).flatMap(([name, on]) => (on.found === undefined ? [] : [name]))
-  if (left.length > 0)
-    emit({ type: 'note', message: `not converted yet: ${left.join(', ')}; continue with: ${suggest`adopt --convert`}` })
+  // `found` is set on a host where the previous tool still runs the member.
+  const unconverted = reachedHosts(observed).flatMap(([name, hostState]) =>
+    hostState.found === undefined ? [] : [name],
+  )
+  if (unconverted.length > 0)
+    emit({
+      type: 'note',
+      message: `not converted yet: ${unconverted.join(', ')}; continue with: ${suggest`adopt --convert`}`,
+    })
   const store = await session.state.openPkiToSign()
-  const packages = [...new Set(reachedHosts(observed).flatMap(([, on]) => (on.packages ?? []).map(({ name }) => name)))]
+  const packages = [
+    ...new Set(reachedHosts(observed).flatMap(([, hostState]) => (hostState.packages ?? []).map(({ name }) => name))),
+  ]
   const isHeld = await holdPackages(session, packages)
   const isKubeadm = [...etcds.values()].map(installerOf).includes('kubeadm')
   const isRenewed = isKubeadm && store !== undefined && (await renewApiserverClient(session, store, observed))
   for (const { message, next } of dangers([...etcds.values()], { packages, isHeld, isRenewed }))
     emit({ type: 'warning', message, next })
-  if (isKubeadm && isForPeople) answer(kubeadmConfig(cluster))
+  // `printsText` is false with `--json`. Then stdout is only for JSON, so the YAML goes into a note.
+  if (isKubeadm && printsText) answer(kubeadmConfig(cluster))
   else if (isKubeadm) emit({ type: 'note', message: kubeadmConfig(cluster) })
-  const keys = [...etcds].flatMap(([name, etcd]) => {
+  const caKeyCopies = [...etcds].flatMap(([name, etcd]) => {
     const cas = [issuerOf(etcd), peerIssuerOf(etcd)].filter((ca) => ca !== undefined)
     return cas.flatMap((ca) => caKeyOf(etcd, ca) ?? []).map(({ key }) => `${name}: ${key}`)
   })
@@ -41,10 +55,10 @@ export async function reportAftermath(
       message: `the key of the CA is lost, so the present certificates cannot be renewed${firstExpiry(etcds)}`,
       next: [`replace the CA before that day, without downtime: ${suggest`rotate-certs --ca`}`],
     })
-  else if (keys.length > 0)
+  else if (caKeyCopies.length > 0)
     emit({
       type: 'note',
-      message: `copies of the key of the CA remain on the hosts (${keys.join('; ')}); delete them when no other tool needs them`,
+      message: `copies of the key of the CA remain on the hosts (${caKeyCopies.join('; ')}); delete them when no other tool needs them`,
     })
   emit({
     type: 'note',
@@ -52,7 +66,7 @@ export async function reportAftermath(
   })
 }
 
-function firstExpiry(etcds: ReadonlyMap<NodeName, FoundEtcd>): string {
+function firstExpiry(etcds: ReadonlyMap<NodeName, UnmanagedEtcd>): string {
   const times = [...etcds.values()].flatMap(({ certificates }) =>
     certificates.flatMap(({ chain }) => chain.filter(({ isCa }) => !isCa).map(({ notAfter }) => notAfter.getTime())),
   )
@@ -69,11 +83,13 @@ interface Danger {
 
 /** Commands of the previous tools that delete data or start a second etcd. */
 function dangers(
-  all: readonly FoundEtcd[],
+  all: readonly UnmanagedEtcd[],
   { packages, isHeld, isRenewed }: { packages: readonly string[]; isHeld: boolean; isRenewed: boolean },
 ): Danger[] {
   const tools = new Set(all.map(installerOf))
-  const [isKubeadm, isKubespray, isEtcdadm] = [tools.has('kubeadm'), tools.has('kubespray'), tools.has('etcdadm')]
+  const isKubeadm = tools.has('kubeadm')
+  const isKubespray = tools.has('kubespray')
+  const isEtcdadm = tools.has('etcdadm')
   return [
     ...(packages.length === 0
       ? []
@@ -103,7 +119,7 @@ function dangers(
     ...(isKubespray
       ? [
           {
-            // The unit is masked, but Ansible replaces the link.
+            // The conversion has masked that unit, but Ansible overwrites the link that masks it.
             message: 'a later run of kubespray writes its unit etcd.service again, and tries to start it',
             next: ['prevent that in its inventory: etcd_cluster_setup: false'],
           },
@@ -131,7 +147,7 @@ function dangers(
 /** The part of kubeadm's ClusterConfiguration that describes an etcd which kubeadm does not manage. */
 function kubeadmConfig({ nodes, tls }: Cluster): string {
   const scheme = tls.mode === 'off' ? 'http' : 'https'
-  const urls = nodes.map(({ client }) => `      - ${scheme}://${placeText(client)}\n`)
+  const urls = nodes.map(({ client }) => `      - ${scheme}://${socketAddressText(client)}\n`)
   return `etcd:
   external:
     endpoints:

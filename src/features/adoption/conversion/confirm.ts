@@ -1,4 +1,4 @@
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { warnOfV2Keys } from '#observe/data/v2-keys.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -6,13 +6,13 @@ import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { hostNotes } from '../obstacles/host-obstacles.ts'
-import type { FoundCa } from '../survey/found-cas.ts'
+import type { AdoptedCa } from '../survey/found-cas.ts'
 
 interface Conversion {
   /** The members to convert. */
   open: readonly NodeName[]
-  etcds: ReadonlyMap<NodeName, FoundEtcd>
-  cas: readonly FoundCa[]
+  etcds: ReadonlyMap<NodeName, UnmanagedEtcd>
+  cas: readonly AdoptedCa[]
   observed: ObservedState
 }
 
@@ -20,7 +20,7 @@ interface Conversion {
 export async function confirmConversion(
   session: Session,
   options: ChangeOptions,
-  { open, etcds, cas, observed }: Conversion,
+  { open: pendingNodes, etcds, cas, observed }: Conversion,
 ): Promise<void> {
   const { cluster, emit, ask } = session
   warnOfV2Keys(session, observed)
@@ -28,12 +28,12 @@ export async function confirmConversion(
   const keys = cas.flatMap(({ at, given: key }) => (at === undefined || key ? [] : [`${at.key} on ${at.name}`]))
   const which = keys.length > 1 ? 'keys of its CAs' : 'key of its CA'
   const copies = keys.length === 0 ? '' : `, and copy the ${which} (${keys.join(', ')}) to ${cluster.pki.dir}`
-  const question = `Convert ${open.join(', ')}, one member after the other, with the same data${copies}?`
+  const question = `Convert ${pendingNodes.join(', ')}, one member after the other, with the same data${copies}?`
   if ([...etcds.values()].some(({ starter }) => starter.kind === 'manifest'))
     emit({
       type: 'note',
       message: 'each kube-apiserver is without its store while the member of its host is converted, for up to a minute',
     })
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
-  await confirmQuorumImpact(session, options, { names: open, why: 'to convert it' }, observed)
+  await confirmQuorumImpact(session, options, { names: pendingNodes, why: 'to convert it' }, observed)
 }

@@ -2,23 +2,23 @@ import { exitCode, refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest, suggestAsIs } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { refusalOn } from '#engine/problem.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { findEtcd } from '#found/find-etcd.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { runOperation, type BeforeRun, type OperationOptions, type Plan } from '#session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan } from '#session/operation/run.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { runStages } from '#session/stages/run-stages.ts'
-import { ownChange, someMembers } from '#session/stages/scope.ts'
+import { singleChange, someMembers } from '#session/stages/scope.ts'
 import { adopting } from '../change.ts'
-import { askForConsent, withAccepted, type ConsentOptions } from '../differences/consent.ts'
+import { confirmDifferences, withAccepted, type ConsentOptions } from '../differences/consent.ts'
 import { accessOption, compareMembers, futurePki } from '../differences/differences.ts'
 import { compareDirectories } from '../differences/directories.ts'
 import { expiredPeers } from '../obstacles/expired-peers.ts'
-import { checkFoundHosts } from '../obstacles/preflight.ts'
-import { foundCas } from '../survey/found-cas.ts'
+import { checkUnmanagedHosts } from '../obstacles/preflight.ts'
+import { discoverCas } from '../survey/found-cas.ts'
 import { obstaclesOf, pairsOf } from '../survey/found-members.ts'
 import { asksForUser, installRootCertificate, lendRootCertificate } from '../survey/root-certificate.ts'
 import { refuseUnread } from '../survey/unread-hosts.ts'
@@ -27,7 +27,13 @@ import { planTakeback } from '../takeback/plan.ts'
 import { reportAftermath } from './aftermath.ts'
 import { checkHealth, checkName, checkWithoutLogin } from './checks.ts'
 import { confirmConversion } from './confirm.ts'
-import { checkFoundCas, givenCas, refuseHalfGiven, refuseOtherCas, type CaOptions } from './given-cas.ts'
+import {
+  checkAdoptedCas,
+  readProvidedCas,
+  refuseKeyWithoutCertificate,
+  refuseOtherCas,
+  type CaOptions,
+} from './given-cas.ts'
 import { preparePki } from './import-certificates.ts'
 import { keepBinaries } from './keep-binaries.ts'
 import { securePeerUrl } from './secure-peer-url.ts'
@@ -37,93 +43,121 @@ export interface ConvertOptions extends OperationOptions, ConsentOptions, CaOpti
 const operationName = 'adopt'
 
 /**
- * Converts the inventory's members that another tool has set up, or takes back a cluster whose `pki/` is lost. The same
- * command resumes after an interruption.
+ * Runs `adopt --convert`, which does one of two things. A conversion restarts members that another tool has set up as
+ * units of etcd-deploy, with the same data. A takeback rebuilds the lost directory `pki/` from the hosts of a cluster
+ * that etcd-deploy has set up. The same command resumes after an interruption.
  */
 export function convert(options: ConvertOptions): Promise<ExitCode> {
   return withSession({ command: 'adopt --convert' }, options, async (session) => {
-    refuseHalfGiven(options, { needsKey: false })
-    let members = { cluster: session.cluster, isRootLent: false }
+    refuseKeyWithoutCertificate(options, { needsKey: false })
+    // `runOperation` calls `observe`, `target` and `decide` in this order. These variables carry their results along.
+    let observedCluster = { cluster: session.cluster, isRootLent: false }
     let isTakeback = false
-    let isUnfinished = false
+    let isTakebackUnfinished = false
     const code = await runOperation(session, options, {
       name: operationName,
-      // A record from a host needs no confirmation: it has no arguments, and `decide` asks the user again.
+      // Accept the record of an interrupted run even if only a host has it: it has no arguments to forge, and `decide`
+      // asks the user again.
       confirmClaim: () => ({}),
+      // `--abort` has nothing to undo besides the record.
       cancellation: { undo: () => Promise.resolve() },
       observe: async () => {
         const { observed, ...read } = await observeAsRoot(session, options)
-        members = read
+        observedCluster = read
         isTakeback =
           unconverted(session.cluster, observed).length === 0 &&
-          (await needsTakeback(session.cluster, observed, await session.state.openPki(), await givenCas(options)))
+          (await needsTakeback(
+            session.cluster,
+            observed,
+            await session.state.openPki(),
+            await readProvidedCas(options),
+          ))
         return observed
       },
+      // A takeback is allowed during another unfinished operation, as none can finish without `pki/`.
       target: () => ({ takesBack: isTakeback }),
-      decide: async (found) => {
-        if (!isTakeback) return decide({ ...session, cluster: members.cluster }, options, { ...found, ...members })
-        const plan = await planTakeback(session, options, { ...found, given: await givenCas(options) })
-        isUnfinished = plan === 'unfinished'
+      decide: async (beforeRun) => {
+        if (!isTakeback)
+          return decide({ ...session, cluster: observedCluster.cluster }, options, { ...beforeRun, ...observedCluster })
+        const plan = await planTakeback(session, options, { ...beforeRun, given: await readProvidedCas(options) })
+        isTakebackUnfinished = plan === 'unfinished'
         return plan === 'unfinished' ? undefined : plan
       },
     })
-    return isUnfinished ? exitCode.differs : code
+    // This exit code (4) means that something still needs the user's attention.
+    return isTakebackUnfinished ? exitCode.differs : code
   })
 }
 
+/**
+ * Reads the hosts. If etcd's authentication rejects that, puts a temporary certificate for the user root on the hosts,
+ * and reads them again. `isRootLent` tells whether it has done so.
+ */
 async function observeAsRoot(
   session: Session,
   options: ConvertOptions,
 ): Promise<{ cluster: Cluster; observed: ObservedState; isRootLent: boolean }> {
   const { cluster, observed } = await observeMembers(session)
-  refuseHalfGiven(options, { needsKey: unconverted(cluster, observed).length > 0 })
+  refuseKeyWithoutCertificate(options, { needsKey: unconverted(cluster, observed).length > 0 })
   if (!asksForUser(observed)) return { cluster, observed, isRootLent: false }
-  const annotated = { ...session, cluster }
-  const etcds = await foundEtcds(annotated, [...observed.hosts.keys()])
-  const check = () => checkWithoutLogin(annotated, etcds, observed)
-  const lent = await lendRootCertificate(annotated, { etcds, observed, given: await givenCas(options), check })
-  if (lent === undefined) return { cluster, observed, isRootLent: false }
-  return { ...(await observeMembers({ ...session, cluster: lent })), isRootLent: true }
+  const sessionWithMembers = { ...session, cluster }
+  const etcds = await findUnmanagedEtcds(sessionWithMembers, [...observed.hosts.keys()])
+  const check = () => checkWithoutLogin(sessionWithMembers, etcds, observed)
+  const clusterWithRoot = await lendRootCertificate(sessionWithMembers, {
+    etcds,
+    observed,
+    given: await readProvidedCas(options),
+    check,
+  })
+  if (clusterWithRoot === undefined) return { cluster, observed, isRootLent: false }
+  return { ...(await observeMembers({ ...session, cluster: clusterWithRoot })), isRootLent: true }
 }
 
+/** Plans the conversion. Returns undefined if nothing is left to convert. */
 async function decide(
   session: Session,
   options: ConvertOptions,
-  { observed, own, wasClaimed, isRootLent }: BeforeRun & { isRootLent: boolean },
-): Promise<Plan | undefined> {
+  { observed, resumedRecord, wasClaimed, isRootLent }: BeforeRun & { isRootLent: boolean },
+): Promise<OperationPlan | undefined> {
   const { cluster, emit } = session
-  const open = unconverted(cluster, observed).filter((name) => session.on?.has(name) !== false)
+  const pendingNodes = unconverted(cluster, observed).filter((name) => session.on?.has(name) !== false)
   const store = await session.state.openPkiToSign()
-  // A run that was interrupted at its end must still remove its record.
-  if (open.length === 0 && own === undefined) {
+  // If a run was interrupted after its last conversion, go on, so that its operation record is removed.
+  if (pendingNodes.length === 0 && resumedRecord === undefined) {
     refuseUnread(observed, session.on ?? observed.hosts.keys())
     refuseNothingFound(observed)
     emit({ type: 'note', message: 'all members run as units of etcd-deploy already' })
     return undefined
   }
-  const etcds = await foundEtcds(session, open)
-  const given = await givenCas(options)
-  // Members that are not converted now need their certificates too, and their hosts may have the key of the CA.
-  const others =
+  const pendingEtcds = await findUnmanagedEtcds(session, pendingNodes)
+  const userCas = await readProvidedCas(options)
+  // Without a `pki/` (`store`), this run creates it. That needs all members, also those that are not converted now:
+  // they get certificates too, and their hosts may have the key of the CA.
+  const otherNodes =
     store === undefined
-      ? [...observed.hosts.keys()].filter((name) => !etcds.has(name) && reached(observed, name) !== undefined)
+      ? [...observed.hosts.keys()].filter((name) => !pendingEtcds.has(name) && reached(observed, name) !== undefined)
       : []
-  const all = new Map([...etcds, ...(await foundEtcds(session, others))])
-  const cas = store === undefined ? foundCas(all, given) : []
-  refuseOtherCas(given, cas)
-  const pairs = pairsOf(cluster, etcds, observed)
-  const pki = futurePki(cluster, [...all.values()], { store, given })
-  const compared = [compareMembers(cluster, pairs, pki), compareDirectories(cluster, etcds, observed)]
-  const differences = compared.flatMap((each) => each.differences)
-  const renewed = pki.canIssue && open.length === 1 ? open[0] : undefined
-  const obstacles = [
-    ...compared.flatMap((each) => each.obstacles),
-    ...expiredPeers(all, { memberCount: cluster.nodes.length, renewed }, new Date()),
+  const allEtcds = new Map([...pendingEtcds, ...(await findUnmanagedEtcds(session, otherNodes))])
+  const casOfMembers = store === undefined ? discoverCas(allEtcds, userCas) : []
+  refuseOtherCas(userCas, casOfMembers)
+  const nodesWithMembers = pairsOf(cluster, pendingEtcds, observed)
+  const predictedPki = futurePki(cluster, [...allEtcds.values()], { store, given: userCas })
+  const comparisons = [
+    compareMembers(cluster, nodesWithMembers, predictedPki),
+    compareDirectories(cluster, pendingEtcds, observed),
   ]
+  const differences = comparisons.flatMap((each) => each.differences)
+  // If only one member is left, its conversion can replace its expired peer certificate.
+  const renewableNode = predictedPki.canIssue && pendingNodes.length === 1 ? pendingNodes[0] : undefined
+  const obstacles = [
+    ...comparisons.flatMap((each) => each.obstacles),
+    ...expiredPeers(allEtcds, { memberCount: cluster.nodes.length, renewed: renewableNode }, new Date()),
+  ]
+  // The command that resumes this run. It needs an option if the conversion changes who may connect.
   const finish = suggest`adopt --convert ${differences.some(({ access }) => access !== undefined) && accessOption}`
   return {
     record:
-      own ??
+      resumedRecord ??
       beginOperation({
         name: operationName,
         args: {},
@@ -132,57 +166,78 @@ async function decide(
     check: async () => {
       const problems = [
         ...checkName(session, observed),
-        ...checkFoundCas(cluster, cas),
-        ...[...obstaclesOf(cluster, etcds, observed), ...obstacles].flatMap(({ member, message, next }) =>
+        ...checkAdoptedCas(cluster, casOfMembers),
+        ...[...obstaclesOf(cluster, pendingEtcds, observed), ...obstacles].flatMap(({ member, message, next }) =>
           refusalOn(member, { message, next }),
         ),
-        ...(await checkHealth(session, observed, own !== undefined)),
+        ...(await checkHealth(session, observed, resumedRecord !== undefined)),
       ]
-      // The general checks would describe an obstacle a second time, with advice that is not for a found member.
+      // The general checks would describe an obstacle a second time, with advice that does not fit an unconverted
+      // member.
       if (problems.some(({ warning }) => warning !== true)) return problems
-      return [...problems, ...checkFoundHosts(cluster, etcds.keys(), observed)]
+      return [...problems, ...checkUnmanagedHosts(cluster, pendingEtcds.keys(), observed)]
     },
-    // The run itself gets the binaries, as it can fall back to those of the hosts.
-    needs: { secrets: own === undefined },
+    // Check beforehand that the secrets of features can be read, unless the run is resumed. The binaries are not
+    // checked here, as `run` can fall back to those of the hosts.
+    needs: { secrets: resumedRecord === undefined },
     ask: async () => {
-      if (pairs.length > 0) await askForConsent(session, differences, options, finish)
-      if (own !== undefined && (wasClaimed !== true || etcds.size === 0)) return
-      await confirmConversion(session, options, { open, etcds, cas, observed })
+      if (nodesWithMembers.length > 0) await confirmDifferences(session, differences, options, finish)
+      // The user has confirmed a resumed run at its start, unless only the hosts had its record (`wasClaimed`).
+      const isAlreadyConfirmed = resumedRecord !== undefined && wasClaimed !== true
+      const isOnlyFinishing = resumedRecord !== undefined && pendingEtcds.size === 0
+      if (isAlreadyConfirmed || isOnlyFinishing) return
+      await confirmConversion(session, options, {
+        open: pendingNodes,
+        etcds: pendingEtcds,
+        cas: casOfMembers,
+        observed,
+      })
     },
+    // Save a plain snapshot first. Do not use the backup job, even if the inventory configures one.
     snapshot: { of: session, hasNoBackups: true },
     run: async (_, about) => {
-      await preparePki(session, store, { etcds: all, given, observed })
-      const withBinaries = etcds.size === 0 ? session : await keepBinaries(session, etcds, observed)
-      const ready = isRootLent ? await installRootCertificate(withBinaries, observed) : withBinaries
+      await preparePki(session, store, { etcds: allEtcds, given: userCas, observed })
+      const withBinaries = pendingEtcds.size === 0 ? session : await keepBinaries(session, pendingEtcds, observed)
+      const readySession = isRootLent ? await installRootCertificate(withBinaries, observed) : withBinaries
       await securePeerUrl(session, observed)
       const { default: playbook } = await import('../../../../playbooks/adopt.ts')
-      const accepted = { ...ready, cluster: withAccepted(ready.cluster, differences) }
-      const scope = session.on === undefined ? ownChange : someMembers
-      return runStages(accepted, playbook.stages, options, { ...adopting, ...about, scope, mayLackUnits: false })
+      const acceptedSession = { ...readySession, cluster: withAccepted(readySession.cluster, differences) }
+      const scope = session.on === undefined ? singleChange : someMembers
+      // `scope` selects the checks, and what the run may write. With `mayLackUnits: false`, a host that lacks a unit
+      // which `service.dropIn` requires is refused, instead of only causing a warning.
+      return runStages(acceptedSession, playbook.stages, options, { ...adopting, ...about, scope, mayLackUnits: false })
     },
-    report: async (after, outcome) => reportAftermath(after, etcds, outcome.observed, options.json !== true),
+    report: async (after, outcome) => reportAftermath(after, pendingEtcds, outcome.observed, options.json !== true),
   }
 }
 
+/** The nodes whose member another tool still runs (`found`), or whose conversion was interrupted (`adopting`). */
 function unconverted(cluster: Cluster, observed: ObservedState): NodeName[] {
-  return reachedHosts(observed).flatMap(([name, on]) =>
-    on.found !== undefined || on.files.has(layoutOf(cluster).adopting) ? [name] : [],
+  return reachedHosts(observed).flatMap(([name, hostState]) =>
+    hostState.found !== undefined || hostState.files.has(layoutOf(cluster).adopting) ? [name] : [],
   )
 }
 
-async function foundEtcds(session: Session, names: readonly NodeName[]): Promise<ReadonlyMap<NodeName, FoundEtcd>> {
-  const found = await Promise.all(
-    names.map(async (name): Promise<[NodeName, FoundEtcd][]> => {
+async function findUnmanagedEtcds(
+  session: Session,
+  names: readonly NodeName[],
+): Promise<ReadonlyMap<NodeName, UnmanagedEtcd>> {
+  const entries = await Promise.all(
+    names.map(async (name): Promise<[NodeName, UnmanagedEtcd][]> => {
       const pid = session.cluster.nodes.find((node) => node.name === name)?.found?.pid
-      const own = (await findEtcd(session, name, layoutOf(session.cluster).adminDir)).find((etcd) => etcd.pid === pid)
-      return own === undefined ? [] : [[name, own]]
+      const memberEtcd = (await findEtcd(session, name, layoutOf(session.cluster).adminDir)).find(
+        (etcd) => etcd.pid === pid,
+      )
+      return memberEtcd === undefined ? [] : [[name, memberEtcd]]
     }),
   )
-  return new Map(found.flat())
+  return new Map(entries.flat())
 }
 
+/** Throws if no host runs a member or has the marker of a bootstrapped cluster (`formed`). */
 function refuseNothingFound(observed: ObservedState): void {
-  if (reachedHosts(observed).some(([, on]) => on.process !== undefined || on.formed !== undefined)) return
+  if (reachedHosts(observed).some(([, hostState]) => hostState.process !== undefined || hostState.formed !== undefined))
+    return
   throw refusedError({
     message: 'no host runs an etcd with the data directory of the inventory',
     next: `to write the inventory of a running cluster: ${suggestAsIs`adopt ADDRESS`}`,

@@ -8,8 +8,11 @@ import { readForeignCa } from '#pki/foreign/read-ca.ts'
 import { issuingCaOf } from '#pki/signer/issuing-ca.ts'
 import { readCertificateFile } from '#pki/signer/read-file.ts'
 import { flawProblems } from '#preflight/certificates/ca-flaws.ts'
-import type { FoundCa } from '../survey/found-cas.ts'
+import type { AdoptedCa } from '../survey/found-cas.ts'
 
+/**
+ * The files with which the user of `adopt --convert` gives the CA of the members, and that of the peers if it differs.
+ */
 export interface CaOptions {
   caCert?: string
   caKey?: string
@@ -17,15 +20,20 @@ export interface CaOptions {
   peerCaKey?: string
 }
 
-/** Only a takeback has use for a certificate without its key. */
-export function refuseHalfGiven(options: CaOptions, { needsKey }: { needsKey: boolean }): void {
-  for (const { flag, cert, key } of filesOf(options))
-    if (cert === undefined ? key !== undefined : key === undefined && needsKey)
-      throw usageError(`${flag}-cert and ${flag}-key belong together`)
+/**
+ * Refuses a key without its certificate, and with `needsKey` also a certificate without its key. A certificate alone is
+ * accepted only for rebuilding a lost `pki/` from the hosts.
+ */
+export function refuseKeyWithoutCertificate(options: CaOptions, { needsKey }: { needsKey: boolean }): void {
+  for (const { flag, cert, key } of filesOf(options)) {
+    const lacksCertificate = cert === undefined && key !== undefined
+    const lacksKey = cert !== undefined && key === undefined && needsKey
+    if (lacksCertificate || lacksKey) throw usageError(`${flag}-cert and ${flag}-key belong together`)
+  }
 }
 
-/** Reads the CAs whose keys are not on the hosts. */
-export function givenCas(options: CaOptions): Promise<KeyPair[]> {
+/** Reads the CAs that the user has given with both a certificate and a key. */
+export function readProvidedCas(options: CaOptions): Promise<KeyPair[]> {
   return Promise.all(
     filesOf(options).flatMap(({ cert, key }) => {
       if (cert === undefined || key === undefined) return []
@@ -42,21 +50,28 @@ export function namedCas(options: CaOptions): Certificate[] {
   )
 }
 
-export function refuseOtherCas(given: readonly KeyPair[], found: readonly Pick<FoundCa, 'certificate'>[]): void {
-  const isFound = ({ certificate }: KeyPair): boolean => found.some((ca) => isSameCa(ca.certificate, certificate))
-  if (found.length === 0 || given.every(isFound)) return
-  const subjects = found.map(({ certificate }) => `"${certificate.subject}"`).join(' or ')
+/** Throws if the user has given a CA that is not one of the members' CAs. */
+export function refuseOtherCas(
+  userCas: readonly KeyPair[],
+  memberCas: readonly Pick<AdoptedCa, 'certificate'>[],
+): void {
+  const isMemberCa = ({ certificate }: KeyPair): boolean =>
+    memberCas.some((ca) => isSameCa(ca.certificate, certificate))
+  if (memberCas.length === 0 || userCas.every(isMemberCa)) return
+  const subjects = memberCas.map(({ certificate }) => `"${certificate.subject}"`).join(' or ')
   throw refusedError({ message: `the key does not belong to ${subjects}, the CA of the members` })
 }
 
 /**
- * If the key of a found CA is lost, the converted members also trust the CA of the inventory's signer. That CA is then
- * checked too, because a CA that etcd cannot read would stop the members.
+ * Checks that etcd can use the members' CAs. If the key of one is lost, the converted members will also trust the
+ * external CA of `tls.signer`. That CA is then checked too, because a CA that etcd cannot read would stop the members.
  */
-export function checkFoundCas({ pki: { signer } }: Cluster, found: readonly FoundCa[]): Problem[] {
-  const flaws = found.flatMap(({ certificate }) => chainProblems([certificate], []))
-  const joins = signer !== undefined && found.some(({ at, given }) => (at ?? given) === undefined)
-  const unfit = (joins ? chainProblems([issuingCaOf(signer).certificate], []) : []).filter(
+export function checkAdoptedCas({ pki: { signer } }: Cluster, memberCas: readonly AdoptedCa[]): Problem[] {
+  const flaws = memberCas.flatMap(({ certificate }) => chainProblems([certificate], []))
+  // A key is lost if it is neither on a host (`at`) nor from the user (`given`).
+  const addsSignerCa = signer !== undefined && memberCas.some(({ at, given }) => (at ?? given) === undefined)
+  // Leave out the problems that the members' CAs have too, so that none is reported twice.
+  const unfit = (addsSignerCa ? chainProblems([issuingCaOf(signer).certificate], []) : []).filter(
     ({ reason, flaw }) => !flaws.some((each) => (flaw === undefined ? each.reason === reason : each.flaw === flaw)),
   )
   return [

@@ -1,12 +1,15 @@
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 
-/** Recognises a tool by the names that only it gives. Its directories prove nothing, as many guides use them too. */
+/**
+ * Recognises the installing tool by file names that only that tool uses. Directory names prove nothing, as many guides
+ * use the same ones.
+ */
 export function installerOf({
   starter,
   settings,
   certificates,
   pod = '',
-}: FoundEtcd): 'kubeadm' | 'kubespray' | 'etcdadm' | undefined {
+}: UnmanagedEtcd): 'kubeadm' | 'kubespray' | 'etcdadm' | undefined {
   const server = settings['cert-file'] ?? ''
   const has = (name: string): boolean => certificates.some(({ path }) => path.endsWith(`/${name}`))
   if (starter.kind === 'manifest' && (pod.includes('kubeadm') || has('etcd/healthcheck-client.crt'))) return 'kubeadm'

@@ -9,7 +9,10 @@ import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
 import { countText } from '#ui/units.ts'
 
-/** Keeps apt from removing the previous etcd's packages, as a purge deletes data. Returns false if the user refuses. */
+/**
+ * Offers to put the apt packages of the previous etcd on hold after a conversion, because purging them deletes data.
+ * Returns true if they are now on hold on all connected hosts.
+ */
 export async function holdPackages(session: Session, packages: readonly string[]): Promise<boolean> {
   const question = `Put the package ${packages.join(', ')} on hold, so that apt does not remove it by mistake?`
   if (packages.length === 0 || !(await agrees(session, question))) return false
@@ -29,6 +32,7 @@ export async function renewApiserverClient(
   const { cluster } = session
   const question = `Renew the client certificate of kube-apiserver for ${countText(cluster.tls.leafDays, 'day')}? kubeadm no longer does it.`
   if (!store.canIssue || !(await agrees(session, question))) return false
+  // `before` would be an earlier certificate whose subject and names are kept.
   const times = { before: undefined, ...issueTimes(observed, Date.now(), cluster.tls.leafDays) }
   const request = clientRequest(cluster, apiserverClient, { cn: 'kube-apiserver-etcd-client' }, times)
   const [leaf] = await store.issue([request])

@@ -1,61 +1,82 @@
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { textFile, type DesiredFile } from '#desired/file.ts'
-import type { FoundMember } from '#etcd/found-member.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
+import { withMetricsPort } from '#inventory/network/listeners.ts'
 import { isWildcard, listenClientUrls, listenPeerUrls } from '#inventory/network/urls.ts'
 import type { ReachedHost } from '#observe/state.ts'
 
-/** Something that the host saw before a conversion, and no longer sees after it. */
+/**
+ * A conversion, in which etcd-deploy takes a member over from another tool, must not change what others see of it. This
+ * is such a change that the host has found: in a listening socket, a client's access or another unit.
+ */
 export interface OutsideDifference {
   kind: 'socket' | 'client' | 'unit'
   text: string
 }
 
-/** Lists the checks for outside-view.sh. The file stays on the host, so a resumed conversion makes the same checks. */
-export function checksFile(cluster: Cluster, node: Node, found: FoundMember): DesiredFile {
+/**
+ * Builds the file that tells outside-view.sh what to compare before and after the conversion: the member's listening
+ * ports, and which clients it admits. The file stays on the host, so a resumed conversion makes the same checks.
+ */
+export function checksFile(cluster: Cluster, node: Node, unmanagedMember: UnmanagedMember): DesiredFile {
   const { adoptedDir, adminDir } = layoutOf(cluster)
   const planned = {
     client: listenClientUrls(cluster, node),
-    other: [...listenPeerUrls(cluster, node), ...urlsIn(node.settings['listen-metrics-urls'])],
+    other: [
+      ...listenPeerUrls(cluster, node),
+      ...urlsIn(withMetricsPort(cluster, node).settings['listen-metrics-urls']),
+    ],
   }
-  // Our own certificate may be of a CA that only the converted member trusts.
-  const clients = (found.clients ?? []).filter(({ cert }) => !cert.startsWith(`${adminDir}/`))
-  const text = checkLines({ ...found, clients }, planned).join('\n')
+  // Leave out etcd-deploy's own client certificate: its CA may be one that only the converted member trusts.
+  const clients = (unmanagedMember.clients ?? []).filter(({ cert }) => !cert.startsWith(`${adminDir}/`))
+  const text = checkLines({ ...unmanagedMember, clients }, planned).join('\n')
   return textFile(`${adoptedDir}/checks`, `${text}\n`, { mode: 0o600, owner: 'root', group: 'root' })
 }
 
-/** `planned`: the URLs at which the converted member will listen. */
-export function checkLines(found: FoundMember, planned: Record<'client' | 'other', readonly string[]>): string[] {
-  const { settings, accepted: { sockets = false, clients = false } = {} } = found
-  const after = [...planned.client, ...planned.other]
-  const before = [
-    ...foundUrls(found),
+/**
+ * Returns the lines of that file: `port` for a port to compare, `client` for a connection to try, and `accept` for a
+ * difference to which the user has agreed. `planned` has the URLs at which the converted member will listen.
+ */
+export function checkLines(
+  unmanagedMember: UnmanagedMember,
+  planned: Record<'client' | 'other', readonly string[]>,
+): string[] {
+  const { settings, accepted: { sockets: acceptsSocketChanges = false, clients: acceptsClientChanges = false } = {} } =
+    unmanagedMember
+  const plannedUrls = [...planned.client, ...planned.other]
+  const currentUrls = [
+    ...currentClientUrls(unmanagedMember),
     ...urlsIn(settings['listen-peer-urls'] ?? 'http://localhost:2380'),
     ...urlsIn(settings['listen-metrics-urls']),
     ...urlsIn(settings['listen-client-http-urls']),
   ]
-  const changed = [...before, ...after].filter((url) => before.includes(url) !== after.includes(url))
-  const accepted = new Set(sockets ? changed.flatMap(portOf) : [])
-  const kept = dialled(foundUrls(found)).filter((url) => dialled(planned.client).includes(url))
+  const changedUrls = [...currentUrls, ...plannedUrls].filter(
+    (url) => currentUrls.includes(url) !== plannedUrls.includes(url),
+  )
+  const acceptedPorts = new Set(acceptsSocketChanges ? changedUrls.flatMap(portOf) : [])
+  const unchangedClientUrls = localUrls(currentClientUrls(unmanagedMember)).filter((url) =>
+    localUrls(planned.client).includes(url),
+  )
   return [
-    ...[...new Set(after.flatMap(portOf))].map((port) => `port ${port}`),
-    ...[...accepted].map((port) => `accept port ${port}`),
-    ...(clients ? ['accept clients'] : []),
-    ...clientsOf(found)
+    ...[...new Set(plannedUrls.flatMap(portOf))].map((port) => `port ${port}`),
+    ...[...acceptedPorts].map((port) => `accept port ${port}`),
+    ...(acceptsClientChanges ? ['accept clients'] : []),
+    ...clientsOf(unmanagedMember)
       // If the user has accepted a change of a port's sockets, check only the URLs that the member keeps.
-      .filter(([url]) => kept.includes(url) || !portOf(url).some((port) => accepted.has(port)))
-      // The files of a container disappear with it.
+      .filter(([url]) => unchangedClientUrls.includes(url) || !portOf(url).some((port) => acceptedPorts.has(port)))
+      // Skip a container's files (under /proc), which disappear with it, and words that would break the line's format.
       .filter((words) => !words.some((word) => /^\/proc\/|[\t\n]/.test(word)))
       .map((words) => `client ${words.map((word) => word || '-').join('\t')}`),
   ]
 }
 
-/** In the kernel's notation. */
+/** Returns the port in the notation of /proc/net/tcp. */
 function portOf(url: string): string[] {
-  const port = placeIn(url)?.port
+  const port = socketAddressIn(url)?.port
   return port === undefined ? [] : [port.toString(16).toUpperCase().padStart(4, '0')]
 }
 
@@ -64,15 +85,18 @@ function urlsIn(list = ''): string[] {
 }
 
 /** Reads the differences from the output of convert-member.sh or revert-member.sh. */
-export function differencesIn(stdout: string, on: Pick<ReachedHost, 'machine'>): OutsideDifference[] {
+export function differencesIn(stdout: string, hostState: Pick<ReachedHost, 'machine'>): OutsideDifference[] {
   return [...stdout.matchAll(/^#@ differs (\S+) (.*)$/gm)].map(([, what, rest = '']): OutsideDifference => {
     if (what === 'unit') return { kind: 'unit', text: `the unit ${rest} is no longer active` }
     if (what === 'client') return { kind: 'client', text: clientText(rest) }
-    return { kind: 'socket', text: `it ${what === 'opened' ? 'also' : 'no longer'} listens on ${socketText(rest, on)}` }
+    return {
+      kind: 'socket',
+      text: `it ${what === 'opened' ? 'also' : 'no longer'} listens on ${socketText(rest, hostState)}`,
+    }
   })
 }
 
-export function waysOut(differences: readonly OutsideDifference[], host: string): string[] {
+export function conversionAdvice(differences: readonly OutsideDifference[], host: string): string[] {
   const advice = differences.map(({ kind }) =>
     kind === 'unit'
       ? `see why it stopped, on ${host}: journalctl -u UNIT; if it ends when it loses etcd, give it Restart=always, or stop it during the conversion`
@@ -84,40 +108,48 @@ export function waysOut(differences: readonly OutsideDifference[], host: string)
 type Client = [url: string, ca: string, cert: string, key: string]
 
 /** Limits the client certificates to test, because each test is a process on the host and all run at once. */
-const mostCertificates = 16
+const maxCertificates = 16
 
-function foundUrls({ settings }: FoundMember): string[] {
+function currentClientUrls({ settings }: UnmanagedMember): string[] {
   return urlsIn(settings['listen-client-urls'] ?? 'http://localhost:2379')
 }
 
 /** Returns the URLs at which the host itself reaches these listeners. */
-function dialled(listeners: readonly string[]): string[] {
+function localUrls(listeners: readonly string[]): string[] {
   return listeners.flatMap((url) => {
-    const [scheme, place] = [/^https?:/.exec(url)?.[0], placeIn(url)]
-    if (scheme === undefined || place === undefined) return []
-    const address = isWildcard(place.address) || place.address === 'localhost' ? '127.0.0.1' : place.address
-    return [`${scheme}//${placeText({ address, port: place.port })}`]
+    const scheme = /^https?:/.exec(url)?.[0]
+    const listener = socketAddressIn(url)
+    if (scheme === undefined || listener === undefined) return []
+    const address = isWildcard(listener.address) || listener.address === 'localhost' ? '127.0.0.1' : listener.address
+    return [`${scheme}//${socketAddressText({ address, port: listener.port })}`]
   })
 }
 
-function clientsOf(found: FoundMember): Client[] {
-  const { access, clients = [] } = found
-  const urls = dialled(foundUrls(found))
-  const withoutCertificate = [...new Set(urls.map((url) => url.replace(/^https?:/, '')))].flatMap((place): Client[] => {
-    const both = [`https:${place}`, `http:${place}`]
-    // With both schemes on one port, older releases answer over http only after some of their starts (etcd issue
-    // 15495).
-    return both.slice(0, both.every((url) => urls.includes(url)) ? 1 : 2).map((url) => [url, '', '', ''])
-  })
+/**
+ * Lists the connections to try: both schemes without a certificate, and each client certificate of the host. An empty
+ * string stands for no file.
+ */
+function clientsOf(unmanagedMember: UnmanagedMember): Client[] {
+  const { access, clients = [] } = unmanagedMember
+  const urls = localUrls(currentClientUrls(unmanagedMember))
+  const withoutCertificate = [...new Set(urls.map((url) => url.replace(/^https?:/, '')))].flatMap(
+    (urlWithoutScheme): Client[] => {
+      const both = [`https:${urlWithoutScheme}`, `http:${urlWithoutScheme}`]
+      // If a port serves both schemes, try only https: older releases of etcd then answer over http only after some of
+      // their starts (etcd issue 15495).
+      return both.slice(0, both.every((url) => urls.includes(url)) ? 1 : 2).map((url) => [url, '', '', ''])
+    },
+  )
   const url = urls.find((each) => each.startsWith('https:'))
   if (url === undefined) return withoutCertificate
-  const withCertificate = clients.slice(0, mostCertificates).map(({ cert, key }): Client => [url, '', cert, key])
+  const withCertificate = clients.slice(0, maxCertificates).map(({ cert, key }): Client => [url, '', cert, key])
   // This client also verifies the certificate of the member.
   const verifying: Client[] = access.ca === '' ? [] : [[access.url, access.ca, access.cert, access.key]]
   return [...withoutCertificate, ...verifying, ...withCertificate]
 }
 
-const answers: Partial<Record<string, string>> = {
+/** Words for the outcomes of a test connection. The script's other outcomes are printed as they are. */
+const outcomeTexts: Partial<Record<string, string>> = {
   forbidden: 'a user without permission',
   anonymous: 'asked for a login',
 }
@@ -126,7 +158,7 @@ function clientText(line: string): string {
   const [was = '', is = '', url = '', ...path] = line.split(' ')
   const cert = path.join(' ')
   const client = cert === '-' ? 'without a certificate' : `with the certificate ${cert}`
-  return `a client ${client} was ${answers[was] ?? was} at ${url}, and is now ${answers[is] ?? is}`
+  return `a client ${client} was ${outcomeTexts[was] ?? was} at ${url}, and is now ${outcomeTexts[is] ?? is}`
 }
 
 /** The kernel prints an address as words of four bytes, in the byte order of the machine. */
@@ -135,5 +167,5 @@ function socketText(socket: string, { machine }: Pick<ReachedHost, 'machine'>): 
   const bytes = Buffer.from(hex, 'hex')
   if (machine !== 's390x' && bytes.length % 4 === 0) bytes.swap32()
   const address = bytes.length === 4 ? bytes.join('.') : (bytes.toString('hex').match(/.{4}/g) ?? []).join(':')
-  return placeText({ address: canonicalAddress(address), port: Number.parseInt(port, 16) })
+  return socketAddressText({ address: canonicalAddress(address), port: Number.parseInt(port, 16) })
 }

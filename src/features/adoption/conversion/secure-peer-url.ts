@@ -9,8 +9,8 @@ import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 
 /**
- * The only member of a cluster may serve its clients with TLS and have an http URL for peers. Replaces that in etcd's
- * member list, which the inventory must match. No peer uses it.
+ * The only member of a cluster may serve its clients with TLS and still have an http peer URL. Changes that URL to
+ * https in etcd's member list, which must match the inventory. This is safe, as there are no peers.
  */
 export async function securePeerUrl({ cluster, connections, signal }: Session, observed: ObservedState): Promise<void> {
   const [node, ...others] = cluster.nodes

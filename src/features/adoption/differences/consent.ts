@@ -4,16 +4,20 @@ import type { Cluster } from '#inventory/model.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
 import { differenceLines } from './difference-lines.ts'
-import { accessOption, newCa, type Difference } from './differences.ts'
+import { accessOption, newCa, type AdoptionDifference } from './differences.ts'
 
 export interface ConsentOptions {
   allowAccessChanges?: true
 }
 
-/** Prints the differences, and asks if any of them changes who may connect, or where. `--yes` is not consent. */
-export async function askForConsent(
+/**
+ * Prints what changes when etcd-deploy takes the members over from another tool (the conversion). If that changes who
+ * may connect, or where, asks for consent, for which `--yes` is not enough. `command` is the command line that gives
+ * this consent, for the advice in a refusal.
+ */
+export async function confirmDifferences(
   { ask, cluster, emit }: Pick<Session, 'ask' | 'cluster' | 'emit'>,
-  differences: readonly Difference[],
+  differences: readonly AdoptionDifference[],
   options: ConsentOptions,
   command: string,
 ): Promise<void> {
@@ -22,6 +26,7 @@ export async function askForConsent(
   const subjects = [...new Set(differences.flatMap(({ access, subject }) => (access === undefined ? [] : [subject])))]
   if (subjects.length === 0 || options.allowAccessChanges === true) return
   const message = `the conversion changes who may connect, or where (${subjects.join('; ')})`
+  // A new CA is added if the key of the present one is unknown. Only `adopt --convert` has options to name that key.
   const lacksKey = command.includes('--convert') && differences.some(({ after }) => after.includes(newCa))
   const next = [
     ...(lacksKey ? ['if you have the key of the CA, no new one is needed: add --ca-cert FILE --ca-key FILE'] : []),
@@ -37,19 +42,21 @@ export async function askForConsent(
 }
 
 /** Marks the changes that the user has accepted, so that the check after each member does not roll them back. */
-export function withAccepted(cluster: Cluster, differences: readonly Difference[]): Cluster {
+export function withAccepted(cluster: Cluster, differences: readonly AdoptionDifference[]): Cluster {
   const nodes = cluster.nodes.map((node) => {
-    const has = (kind: Difference['access']): boolean =>
+    const has = (kind: AdoptionDifference['access']): boolean =>
       differences.some(({ member, access }) => member === node.name && access === kind)
-    // A changed rule for peers or an additional CA does not affect existing clients, so neither counts here.
+    // A changed rule for peers does not affect existing clients. Nor does an additional CA, where the text `after` is
+    // that of `now` followed by the new CA. So neither counts here.
     const clients = differences.some(
-      ({ member, access, subject, now, after }) =>
+      ({ member, access, subject, now: current, after }) =>
         member === node.name &&
         access === 'clients' &&
         !subject.includes('peer') &&
-        !(after.includes(newCa) && after.startsWith(now)),
+        !(after.includes(newCa) && after.startsWith(current)),
     )
     const accepted = { sockets: has('sockets'), clients }
+    // `found` describes a member that the previous tool still runs.
     return node.found === undefined ? node : { ...node, found: { ...node.found, accepted } }
   })
   return { ...cluster, nodes }

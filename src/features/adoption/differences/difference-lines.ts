@@ -1,24 +1,30 @@
 import { noColors } from '#ui/colors.ts'
 import { table } from '#ui/table.ts'
 import { wrap } from '#ui/text.ts'
-import { accessOption, ignoredByEtcd, overriddenByConfigFile, type Difference } from './differences.ts'
+import { accessOption, ignoredByEtcd, overriddenByConfigFile, type AdoptionDifference } from './differences.ts'
 
-type Shown = Omit<Difference, 'access'> & { access?: string | boolean }
+/** A difference to print. `access` is truthy if it changes who may connect; the JSON report has a boolean there. */
+type Shown = Omit<AdoptionDifference, 'access'> & { access?: string | boolean }
 
-/** Formats a heading and a table. Members with the same difference share a row. `count` counts all members. */
-export function differenceLines(differences: readonly Shown[], count: number): string[] {
-  const last = [...reasonsToLeaveOut].flatMap(([state, reason]) => {
-    const subjects = new Set(differences.flatMap(({ now, subject }) => (now === state ? [subject] : [])))
+/**
+ * Formats what changes when etcd-deploy takes members over from another tool, as a heading and a table. Members with
+ * the same difference share a row, which says `all` if every member has it.
+ */
+export function differenceLines(differences: readonly Shown[], memberCount: number): string[] {
+  // A setting that has no effect today has a fixed text in `now`. It is listed below the table, with the reason.
+  const omittedLines = [...reasonsToLeaveOut].flatMap(([state, reason]) => {
+    const subjects = new Set(differences.flatMap(({ now: current, subject }) => (current === state ? [subject] : [])))
     return subjects.size === 0 ? [] : [`left out, as ${reason}: ${[...subjects].join(', ')}`]
   })
-  const changes = differences.filter(({ now }) => !reasonsToLeaveOut.has(now))
-  if (changes.length === 0) return ['the conversion keeps all sockets, access rules and settings', ...last]
-  const same = Map.groupBy(changes, ({ subject, now, after }) => JSON.stringify([subject, now, after]))
+  const changes = differences.filter(({ now: current }) => !reasonsToLeaveOut.has(current))
+  if (changes.length === 0) return ['the conversion keeps all sockets, access rules and settings', ...omittedLines]
+  const same = Map.groupBy(changes, ({ subject, now: current, after }) => JSON.stringify([subject, current, after]))
   const rows = [...same.values()].flatMap((all) => {
-    const members = all.length === count && count > 1 ? 'all' : all.map(({ member }) => member).join(', ')
-    return all.slice(0, 1).flatMap(({ access, subject, now, after }) => {
-      const later = after.startsWith(`${now}, `) ? `also ${after.slice(now.length + 2)}` : after
-      return folded([members, `${subject}${access ? ' (!)' : ''}`, now, later])
+    const members = all.length === memberCount && memberCount > 1 ? 'all' : all.map(({ member }) => member).join(', ')
+    return all.slice(0, 1).flatMap(({ access, subject, now: current, after }) => {
+      // If something is only added, show just the addition: "a" and "a, b" give "also b".
+      const later = after.startsWith(`${current}, `) ? `also ${after.slice(current.length + 2)}` : after
+      return folded([members, `${subject}${access ? ' (!)' : ''}`, current, later])
     })
   })
   const lines = table(
@@ -29,7 +35,7 @@ export function differenceLines(differences: readonly Shown[], count: number): s
   const mark = changes.some(({ access }) => Boolean(access))
     ? [`  (!) changes who may connect, or where: the conversion needs ${accessOption}`]
     : []
-  return ['the conversion changes:', ...lines.map((line) => `  ${line}`), ...mark, ...last]
+  return ['the conversion changes:', ...lines.map((line) => `  ${line}`), ...mark, ...omittedLines]
 }
 
 const reasonsToLeaveOut = new Map([

@@ -1,10 +1,10 @@
 import { parse } from 'yaml'
 
 import { revocationsOf } from '#found/admission.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { readSettings } from '#found/settings.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
-import { socketsIn } from '#inventory/network/listening.ts'
+import { listenSockets } from '#inventory/network/listening.ts'
 import { isWildcard, listensOf } from '#inventory/network/urls.ts'
 import type { KeyPair } from '#pki/ca.ts'
 import { canonicalSerial } from '#pki/certificate.ts'
@@ -13,48 +13,67 @@ import type { PkiStore } from '#pki/store.ts'
 import { namesFor } from '../inventory/inventory-of.ts'
 import type { Obstacle } from '../obstacles/obstacles.ts'
 import { unkeptSettings } from '../obstacles/unkept.ts'
-import { foundCas, type FoundCa } from '../survey/found-cas.ts'
-import { versionOf, type Survey } from '../survey/survey.ts'
+import { discoverCas, type AdoptedCa } from '../survey/found-cas.ts'
+import { versionOf, type ClusterSurvey } from '../survey/survey.ts'
 import { effectsOf, flagEffect, type Effect } from './effects.ts'
 import { podDifferences } from './pod.ts'
-import { runningLater, runningNow, type FuturePki, type ReadMember } from './running.ts'
+import { asConvertedMember, asRunningMember, type FuturePki, type ReadMember } from './running.ts'
 import { unitDifferences } from './unit.ts'
 
-/** One effect that the conversion changes. */
-export interface Difference extends Pick<Effect, 'access'> {
+/**
+ * One thing, such as a listening socket or a flag, that changes when etcd-deploy takes a member over from another tool.
+ */
+export interface AdoptionDifference extends Pick<Effect, 'access'> {
   member: string
   subject: string
   now: string
   after: string
 }
 
-export interface Comparison {
-  differences: Difference[]
+export interface AdoptionComparison {
+  differences: AdoptionDifference[]
   obstacles: Obstacle[]
 }
 
 /** The option that gives consent to differences in access. */
 export const accessOption = '--allow-access-changes'
 
-/** Compares each running member with its node. Every setting is either kept, a difference or an obstacle. */
+/**
+ * Compares how each member runs now with how it will run according to its node in the inventory. Every setting either
+ * stays, or is a difference that the user can accept, or is an obstacle that prevents the conversion.
+ */
 export function compareMembers(
   cluster: Cluster,
   pairs: readonly { node: Node; member: ReadMember }[],
   pki: FuturePki,
-): Comparison {
+): AdoptionComparison {
   return {
     differences: pairs.flatMap(({ node, member }) => {
-      const [now, later] = [runningNow(member), runningLater(cluster, node, member, pki)]
-      const [before, after] = [effectsOf(now), effectsOf(later)]
-      const changed = [...new Set([...before.keys(), ...after.keys()])].flatMap((subject): Difference[] => {
-        const one = before.get(subject) ?? flagEffect(subject, undefined, now.version)
-        const other = after.get(subject) ?? flagEffect(subject, undefined, now.version)
-        if (one.key === other.key) return []
-        const text = one.text === other.text ? `${other.text} (other ones)` : other.text
-        return [{ member: node.name, subject, now: one.text, after: text, ...(one.access && { access: one.access }) }]
-      })
+      const runningMember = asRunningMember(member)
+      const convertedMember = asConvertedMember(cluster, node, member, pki)
+      const effectsNow = effectsOf(runningMember)
+      const effectsAfter = effectsOf(convertedMember)
+      const changed = [...new Set([...effectsNow.keys(), ...effectsAfter.keys()])].flatMap(
+        (subject): AdoptionDifference[] => {
+          const effectNow = effectsNow.get(subject) ?? flagEffect(subject, undefined, runningMember.version)
+          const effectAfter = effectsAfter.get(subject) ?? flagEffect(subject, undefined, runningMember.version)
+          if (effectNow.key === effectAfter.key) return []
+          // Different effects can have the same description, such as two CAs of the same name.
+          const text = effectNow.text === effectAfter.text ? `${effectAfter.text} (other ones)` : effectAfter.text
+          return [
+            {
+              member: node.name,
+              subject,
+              now: effectNow.text,
+              after: text,
+              ...(effectNow.access && { access: effectNow.access }),
+            },
+          ]
+        },
+      )
+      // Settings that have no effect now are not copied to the inventory, so tell the user about them.
       const { ignored, overridden } = readSettings(member.etcd, parse)
-      const leftOut = (subjects: string[], why: string): Difference[] =>
+      const leftOut = (subjects: string[], why: string): AdoptionDifference[] =>
         subjects.map((subject) => ({ member: node.name, subject, now: why, after: 'not set' }))
       return [
         ...changed,
@@ -70,7 +89,7 @@ export function compareMembers(
 }
 
 /** Compares the members of a survey with the inventory that was written for them. */
-export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison {
+export function compareSurvey(cluster: Cluster, { members }: ClusterSurvey): AdoptionComparison {
   const names = namesFor(members)
   const pairs = members.flatMap(({ etcd, ...member }, index) => {
     const node = cluster.nodes.find(({ name }) => name === names[index])
@@ -84,25 +103,29 @@ export function compareSurvey(cluster: Cluster, { members }: Survey): Comparison
 }
 
 /**
- * Reports the sockets of a dead member, whose settings cannot be compared. If only its DNS name is known, the member
- * will listen on all addresses, even if no running member does.
+ * Reports if a dead member, whose settings cannot be compared, will listen on all addresses although no running member
+ * does. That happens if only its DNS name is known.
  */
-export function widerSockets(dead: Node, running: readonly FoundEtcd[]): Difference[] {
-  return (['client', 'peer'] as const).flatMap((kind): Difference[] => {
-    const others = running.flatMap(({ settings }) => socketsIn(settings[`listen-${kind}-urls`] ?? ''))
-    if (!listensOf(dead[kind]).some(isWildcard) || others.some(({ address }) => isWildcard(address))) return []
+export function widerSockets(dead: Node, running: readonly UnmanagedEtcd[]): AdoptionDifference[] {
+  return (['client', 'peer'] as const).flatMap((kind): AdoptionDifference[] => {
+    const runningSockets = running.flatMap(({ settings }) => listenSockets(settings[`listen-${kind}-urls`] ?? ''))
+    if (!listensOf(dead[kind]).some(isWildcard) || runningSockets.some(({ address }) => isWildcard(address))) return []
     return [
       { member: dead.name, subject: `${kind} sockets`, now: 'unknown', after: 'all addresses', access: 'sockets' },
     ]
   })
 }
 
-/** etcd reads these files only when it starts, so the running member may have other settings and CAs than they show. */
-function editedFile({ name }: Node, { configAgeS, upS }: FoundEtcd): Difference[] {
-  // Both times are rounded to seconds.
+/**
+ * Reports a configuration or CA file that was edited after the member started. etcd reads them only at its start, so
+ * the conversion would bring these edits into effect.
+ */
+function editedFile({ name }: Node, { configAgeS, upS }: UnmanagedEtcd): AdoptionDifference[] {
+  // Compare the ages of the file and of the process. Allow 2 s, as both are rounded.
   if (configAgeS === undefined || configAgeS >= upS - 2) return []
-  const [now, after] = ['as at the last start', 'with the edits since then']
-  return [{ member: name, subject: 'configuration or CA file', now, after, access: 'other' }]
+  const nowText = 'as at the last start'
+  const after = 'with the edits since then'
+  return [{ member: name, subject: 'configuration or CA file', now: nowText, after, access: 'other' }]
 }
 
 export const ignoredByEtcd = 'ignored by etcd'
@@ -110,20 +133,34 @@ export const overriddenByConfigFile = 'ignored beside its configuration file'
 
 export const newCa = 'a new CA'
 
-/** `given`: the CAs whose keys the user has named. If a key is missing, the conversion adds a CA of its own. */
+/**
+ * Predicts what `pki/` will trust and revoke. `given` has the CAs whose keys the user has named. If a key is missing,
+ * the conversion adds a CA of its own.
+ */
 export function futurePki(
   { tls, pki }: Cluster,
-  etcds: readonly FoundEtcd[],
-  { store, given = [] }: { store?: PkiStore | undefined; given?: readonly KeyPair[] } = {},
+  etcds: readonly UnmanagedEtcd[],
+  { store, given: userCas = [] }: { store?: PkiStore | undefined; given?: readonly KeyPair[] } = {},
 ): FuturePki {
-  const found = [...revocationsOf(etcds), ...(store?.revoked ?? [])].map(({ serial }) => serial)
-  const revoked = [...new Set([...found, ...(tls.revoked ?? []).map(canonicalSerial)])]
+  const knownSerials = [...revocationsOf(etcds), ...(store?.revoked ?? [])].map(({ serial }) => serial)
+  const revoked = [...new Set([...knownSerials, ...(tls.revoked ?? []).map(canonicalSerial)])]
   if (store !== undefined) return { trusted: store.trust(), revoked, canIssue: store.canIssue }
-  const cas = foundCas(new Map(etcds.map((etcd, index) => [String(index), etcd])), given)
-  const canIssue = cas.every(
-    (ca) => ca.given !== undefined || ca.at !== undefined || (ca === cas[0] && isSignerOf(pki.signer, ca.certificate)),
+  // The names of the hosts do not matter here, so indexes stand in for them.
+  const casOfMembers = discoverCas(new Map(etcds.map((etcd, index) => [String(index), etcd])), userCas)
+  // Each CA needs its key, from the user (`given`) or on a host (`at`). The first may also be that of `tls.signer`.
+  const canIssue = casOfMembers.every(
+    (ca) =>
+      ca.given !== undefined ||
+      ca.at !== undefined ||
+      (ca === casOfMembers[0] && isSignerOf(pki.signer, ca.certificate)),
   )
-  const own = canIssue && cas.length > 0 ? [] : [{ subject: newCa, name: {}, fingerprint: '' }]
-  const trusting = (ca: FoundCa | undefined) => [...(ca === undefined ? [] : [ca.certificate]), ...own]
-  return { trusted: { client: trusting(cas[0]), peer: trusting(cas.at(-1)) }, revoked, canIssue }
+  // An empty fingerprint marks a CA that does not exist yet.
+  const addedCas = canIssue && casOfMembers.length > 0 ? [] : [{ subject: newCa, name: {}, fingerprint: '' }]
+  const trustedWith = (ca: AdoptedCa | undefined) => [...(ca === undefined ? [] : [ca.certificate]), ...addedCas]
+  // The first CA is that of the server certificates. A second one exists only if the peers have their own.
+  return {
+    trusted: { client: trustedWith(casOfMembers[0]), peer: trustedWith(casOfMembers.at(-1)) },
+    revoked,
+    canIssue,
+  }
 }

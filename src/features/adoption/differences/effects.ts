@@ -1,42 +1,50 @@
 import { durationMs } from '#base/duration.ts'
-import { placeText } from '#base/place-text.ts'
-import { placeIn } from '#etcd/reported-url.ts'
-import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
+import { socketAddressText } from '#base/place-text.ts'
+import { defaultOf, flagIn } from '#etcd/releases/flag-defaults.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import { withoutProtections } from '#etcd/settings/protections.ts'
 import { demandsCertificate, type Port } from '#found/admission.ts'
 import { clientCommonNames } from '#found/config-file.ts'
-import type { FoundSettings } from '#found/settings.ts'
-import { socketsIn } from '#inventory/network/listening.ts'
+import type { UnmanagedSettings } from '#found/settings.ts'
+import { listenSockets } from '#inventory/network/listening.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { isNetworkFilter } from '../inventory/service-of.ts'
 
-/** A member as it runs now, or as it will run after the conversion. */
-export interface Running {
+/**
+ * `adopt` takes over members that another tool has set up, and shows beforehand what will change. This describes a
+ * member for that comparison: as it runs now, or as it will run afterwards.
+ */
+export interface EffectiveMember {
   version: string
-  /** By the names of etcd's flags. The URLs that it advertises are those of etcd's member list. */
-  settings: FoundSettings
+  /** Its settings, by the names of etcd's flags. The advertised URLs are taken from etcd's member list. */
+  settings: UnmanagedSettings
   /** `USER:GROUP` */
   account: string
-  /** Lines of its unit that limit it. */
+  /** The lines of its systemd unit that limit it, such as filters of network addresses. */
   limits: readonly string[]
   /** The names of its variables that set a proxy. */
   proxies: readonly string[]
-  trusted: Record<Port, readonly Authority[]>
-  /** Serial numbers. */
+  /** The CAs that the client port and the peer port trust. */
+  trusted: Record<Port, readonly CaIdentity[]>
+  /** The serial numbers of the certificates that each port rejects as revoked. */
   revoked: Record<Port, readonly string[]>
   /** The certificates that each port presents. */
   presents: Record<Port, string>
 }
 
-export type Authority = Pick<Certificate, 'subject' | 'name' | 'fingerprint'>
+export type CaIdentity = Pick<Certificate, 'subject' | 'name' | 'fingerprint'>
 
+/**
+ * What a member's settings amount to in one respect, such as its sockets or the certificates that it admits. Comparing
+ * effects instead of flags ignores settings that are only written differently.
+ */
 export interface Effect {
   text: string
-  /** Equal for equal effects. */
+  /** The value to compare: it is equal for equal effects, whereas `text` is for display. */
   key: string
   /**
-   * Names the clients that notice a change: those that use a socket, or those that the member admits or rejects. The
-   * key is absent if the effect does not concern access.
+   * Set if a change can affect who connects. `sockets`: where the member listens. `clients`: whom it admits or rejects.
+   * `other`: anything else, such as its advertised URLs or its own certificate.
    */
   access?: 'sockets' | 'clients' | 'other'
 }
@@ -45,11 +53,12 @@ export interface Effect {
  * Returns the effects of a member's settings, by subject. A flag that no other subject covers is a subject of its own,
  * even if the flag is unknown.
  */
-export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
+export function effectsOf(member: EffectiveMember): ReadonlyMap<string, Effect> {
   const { version, account, limits } = member
-  // A protection that is not set equals one that is turned off.
+  // Protections are safety flags that etcd-deploy turns on by default. Write out the unset ones as off, so that unset
+  // and off compare as equal.
   const settings = withoutProtections(member.settings, version)
-  const names = Object.keys(settings).filter((name) => !isCovered(name, version) && !isIdle(name, member))
+  const names = Object.keys(settings).filter((name) => !isCovered(name, version) && !hasNoEffect(name, member))
   const firewall = limits.filter(isNetworkFilter)
   return new Map<string, Effect>([
     ['release', effect(version)],
@@ -64,19 +73,19 @@ export function effectsOf(member: Running): ReadonlyMap<string, Effect> {
       `${kind} sockets`,
       effect(sockets(valueOf(member, `listen-${kind}-urls`)), 'sockets'),
     ]),
-    ['advertised client URLs', effect(advertised(valueOf(member, 'advertise-client-urls')), 'other')],
-    ...admission(member, 'client'),
-    ...admission(member, 'peer'),
+    ['advertised client URLs', effect(normalizedAdvertisedUrls(valueOf(member, 'advertise-client-urls')), 'other')],
+    ...accessEffects(member, 'client'),
+    ...accessEffects(member, 'peer'),
     ...names.map((name): [string, Effect] => [name, flagEffect(name, settings[name], version)]),
   ])
 }
 
 /** The effect of a flag with this value, or without one. */
-export function flagEffect(name: string, set: string | undefined, version: string): Effect {
+export function flagEffect(name: string, value: string | undefined, version: string): Effect {
   const flag = flagIn(name, version)
   // The value of an unknown flag may be a secret, and the flag may decide who connects.
-  if (flag === undefined) return effect(set === undefined ? 'not set' : 'set (unknown to etcd-deploy)', 'other')
-  const text = set ?? defaultOf(name, version) ?? 'not set'
+  if (flag === undefined) return effect(value === undefined ? 'not set' : 'set (unknown to etcd-deploy)', 'other')
+  const text = value ?? defaultOf(name, version) ?? 'not set'
   const isList = flag.type === 'list' || flag.type === 'gates'
   const key = flag.type === 'duration' ? String(durationMs(text) ?? text) : isList ? listed(text.split(',')) : text
   const access = name === 'listen-client-http-urls' ? 'sockets' : accessFlags.test(name) ? 'clients' : undefined
@@ -90,15 +99,20 @@ const accessFlags =
 function isCovered(name: string, version: string): boolean {
   const flag = flagIn(name, version)
   if (flag === undefined) return name === clientCommonNames
-  return bySubject.test(name) || onlyAtBootstrap.test(name) || flag.refused?.startsWith('etcd ignores') === true
+  return (
+    coveredByOtherSubject.test(name) || onlyAtBootstrap.test(name) || flag.refused?.startsWith('etcd ignores') === true
+  )
 }
 
-const bySubject =
+const coveredByOtherSubject =
   /^(name|data-dir|wal-dir|listen-(client|peer|metrics)-urls|advertise-client-urls|(peer-)?(cert-file|key-file|(trusted-)?ca-file|client-cert-auth)|(client|peer)-(crl-file|cert-allowed-.*))$/
 const onlyAtBootstrap = /^(initial-(cluster.*|advertise-peer-urls)|discovery.*|proxy.*|self-signed-cert-validity)$/
 
-/** etcd creates a certificate only if a port needs one and has none, and by default connects with that of the port. */
-function isIdle(name: string, member: Running): boolean {
+/**
+ * Whether a TLS flag has no effect. `auto-tls` matters only if a port uses TLS and has no certificate. A client
+ * certificate matters only if it differs from the port's certificate, which is the default.
+ */
+function hasNoEffect(name: string, member: EffectiveMember): boolean {
   const { settings } = member
   const [, peer = '', flag] = /^(peer-)?(auto-tls|client-(?:cert|key)-file)$/.exec(name) ?? []
   if (flag === undefined) return false
@@ -106,37 +120,37 @@ function isIdle(name: string, member: Running): boolean {
   return settings[`${peer}cert-file`] !== undefined || !usesTls(member, peer === '' ? 'client' : 'peer')
 }
 
-function usesTls(member: Running, port: Port): boolean {
+function usesTls(member: EffectiveMember, port: Port): boolean {
   const urls = [`listen-${port}-urls`, ...(port === 'client' ? ['listen-client-http-urls', 'listen-metrics-urls'] : [])]
   return urls.some((flag) => /(https|unixs):/.test(valueOf(member, flag)))
 }
 
-/** Settings for TLS do nothing on a port without TLS. */
-function admission(member: Running, port: Port): [string, Effect][] {
+/** The effects of one port's TLS settings: whom it admits, and what it presents. Without TLS, they do nothing. */
+function accessEffects(member: EffectiveMember, port: Port): [string, Effect][] {
   const { settings, version, trusted, revoked, presents } = member
   const hasTls = usesTls(member, port)
-  const demands = hasTls && demandsCertificate(settings, version, port)
+  const needsCertificate = hasTls && demandsCertificate(settings, version, port)
   const cas = trusted[port]
   const issuers = cas.length === 0 ? 'any CA that the host trusts' : [...new Set(cas.map(nameOf))].join(', ')
-  const needs = demands ? `a certificate of ${issuers}` : 'no certificate'
-  const fingerprints = demands ? listed(cas.map(({ fingerprint }) => fingerprint || 'new')) : ''
+  const needs = needsCertificate ? `a certificate of ${issuers}` : 'no certificate'
+  const fingerprints = needsCertificate ? listed(cas.map(({ fingerprint }) => fingerprint || 'new')) : ''
   const names = (['cn', 'hostname'] as const).flatMap((kind) =>
     (settings[`${port}-cert-allowed-${kind}`]?.split(',') ?? []).map((name) => (kind === 'cn' ? `CN=${name}` : name)),
   )
-  const serials = demands ? revoked[port] : []
-  const isLogin = demands && settings['client-cert-auth'] === 'true'
+  const serials = needsCertificate ? revoked[port] : []
+  const isCommonNameLogin = needsCertificate && settings['client-cert-auth'] === 'true'
   return [
-    [`${port}s need`, { text: needs, key: demands ? `of ${fingerprints}` : '', access: 'clients' }],
+    [`${port}s need`, { text: needs, key: needsCertificate ? `of ${fingerprints}` : '', access: 'clients' }],
     [`allowed names of ${port}s`, effect(hasTls && names.length > 0 ? listed(names) : 'all', 'clients')],
     [`revoked ${port}s`, { text: shortened(serials), key: listed(serials), access: 'clients' }],
     [`certificate for ${port}s`, effect(hasTls ? presents[port] : 'none', 'other')],
     ...(port === 'client'
-      ? [['common name is a login', effect(isLogin ? 'yes' : 'no', 'clients')] as [string, Effect]]
+      ? [['common name is a login', effect(isCommonNameLogin ? 'yes' : 'no', 'clients')] as [string, Effect]]
       : []),
   ]
 }
 
-function nameOf({ name, subject, fingerprint }: Authority): string {
+function nameOf({ name, subject, fingerprint }: CaIdentity): string {
   // A CA that does not exist yet has only a description.
   return fingerprint === '' ? subject : `"${name.cn ?? subject}"`
 }
@@ -145,25 +159,25 @@ function effect(text: string, access?: Effect['access']): Effect {
   return { text: text === '' ? 'none' : text, key: text, ...(access && { access }) }
 }
 
-function valueOf({ settings, version }: Running, flag: string): string {
+function valueOf({ settings, version }: EffectiveMember, flag: string): string {
   return settings[flag] ?? defaultOf(flag, version) ?? ''
 }
 
-/** Sockets in the file system keep their URL. */
+/** Normalises a list of listen URLs. Those of Unix sockets stay as they are. */
 function sockets(urls: string): string {
   return listed(
     urls.split(',').map((url) => {
-      const [socket] = socketsIn(url)
-      return socket === undefined ? url : `${socket.hasTls ? 'https' : 'http'}://${placeText(socket)}`
+      const [socket] = listenSockets(url)
+      return socket === undefined ? url : `${socket.hasTls ? 'https' : 'http'}://${socketAddressText(socket)}`
     }),
   )
 }
 
-export function advertised(urls: string): string {
+export function normalizedAdvertisedUrls(urls: string): string {
   return listed(
     urls.split(',').map((url) => {
-      const place = placeIn(url)
-      return place === undefined ? url : `${url.split(':')[0]}://${placeText(place)}`
+      const endpoint = socketAddressIn(url)
+      return endpoint === undefined ? url : `${url.split(':')[0]}://${socketAddressText(endpoint)}`
     }),
   )
 }

@@ -3,15 +3,16 @@ import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError } from '#base/errors.ts'
 import type { Raw } from '#editing/answers.ts'
+import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 
 /** Converts the value of `--binaries` to the key `binaries` of the inventory `file`. */
-export async function binariesOf(text: string | undefined, file: string): Promise<unknown> {
+export async function readBinariesOption(text: string | undefined, file: string): Promise<unknown> {
   if (text === undefined) return undefined
   const binaries = await sourceIn(text, file)
   const examined = examineInventory({ ...standIn, binaries }, { file, connects: false })
   const problem = examined.kind === 'wrong' ? examined.problems[0] : undefined
-  if (problem !== undefined) throw usageError(`--binaries: ${problem.reason}`, forms)
+  if (problem !== undefined) throw usageError(`--binaries: ${problem.reason}`, syntaxHint)
   return binaries
 }
 
@@ -23,22 +24,26 @@ export function withBinaries(raw: Raw, binaries: unknown): Raw {
 }
 
 /**
- * This inventory serves for checks before the cluster is known. Like the real inventory, it leaves the name `etcdctl`
- * to the host's own program.
+ * A minimal valid inventory, to which a single key is added to validate it before the real inventory exists. Like the
+ * real one, it does not use the default service name: with that name, etcd-deploy installs a wrapper called `etcdctl`,
+ * which restricts the directories that the binaries may be in.
  */
 export const standIn = {
   cluster: 'found',
-  version: '3.6.18',
+  version: recommendedRelease,
   nodes: { node1: { address: '192.0.2.1' } },
   service: { name: 'etcd-found' },
 }
 
-/** Relative paths of an inventory start at its own directory, and those of the command line at the present one. */
+/**
+ * Converts a path from the command line, which is relative to the working directory, to one that is relative to the
+ * inventory `file`.
+ */
 export function besideInventory(path: string, file: string): string {
   return isAbsolute(path) || path.startsWith('~/') ? path : `./${relative(dirname(file), resolve(path))}`
 }
 
-const forms =
+const syntaxHint =
   "name a tarball or a directory on this machine, a mirror such as 'https://host/v{version}/{file}', installed:DIRECTORY on the hosts, official or source"
 
 async function sourceIn(text: string, file: string): Promise<unknown> {
@@ -46,8 +51,8 @@ async function sourceIn(text: string, file: string): Promise<unknown> {
   if (/^[a-z]+:\/\//i.test(text)) return { mirror: text }
   const installed = /^installed:(.*)$/s.exec(text)?.[1]
   if (installed !== undefined) return { installed }
-  const found = await stat(text).catch(() => undefined)
-  if (found === undefined) throw usageError(`--binaries: ${JSON.stringify(text)} does not exist`, forms)
+  const stats = await stat(text).catch(() => undefined)
+  if (stats === undefined) throw usageError(`--binaries: ${JSON.stringify(text)} does not exist`, syntaxHint)
   const path = besideInventory(text, file)
-  return found.isDirectory() ? { folder: path } : { file: path }
+  return stats.isDirectory() ? { folder: path } : { file: path }
 }

@@ -1,15 +1,15 @@
 import type { Raw } from '#editing/answers.ts'
+import { oldestRelease } from '#etcd/releases/named-releases.ts'
 import { releaseIn } from '#etcd/releases/versions.ts'
 import { nameProblem } from '#inventory/names.ts'
-import { hostPathProblem, ownFolderProblem } from '#inventory/paths/host-path.ts'
-import { sourceText } from '#inventory/source/print.ts'
-import { versionOf, type Survey, type SurveyedMember } from '../survey/survey.ts'
+import { hostPathProblem, managedFolderProblem } from '#inventory/paths/host-path.ts'
+import { typeScriptText } from '#inventory/source/print.ts'
+import { versionOf, type ClusterSurvey, type SurveyedMember } from '../survey/survey.ts'
 import { keptSettings } from './kept-settings.ts'
 import { likeTheOthers } from './like-the-others.ts'
-import { nodeOf } from './node-of.ts'
+import { adoptedNode } from './node-of.ts'
 import { serviceOf } from './service-of.ts'
 import { tlsOf } from './tls-of.ts'
-import { oldestRelease } from './valid-inventory.ts'
 
 interface About {
   /** The name for the cluster. */
@@ -17,36 +17,43 @@ interface About {
   ssh: unknown
 }
 
-/** The inventory that a person would write for the cluster as it is: only values that differ from the defaults. */
-export function inventoryOf({ members: surveyed }: Survey, { cluster, ssh }: About): Raw {
+/**
+ * Builds the inventory for a running cluster that another tool has set up, with only the values that differ from the
+ * defaults. Its unit, account and paths are those for after the conversion, in which etcd-deploy takes it over.
+ */
+export function inventoryOf({ members: surveyed }: ClusterSurvey, { cluster, ssh }: About): Raw {
   const names = namesFor(surveyed)
   const version = releaseIn(surveyed.flatMap((member) => versionOf(member) ?? [])[0] ?? oldestRelease)
   const service = serviceOf(
     cluster,
     surveyed.flatMap(({ etcd }) => etcd ?? []),
   )
+  // A member that could not be read gets the settings of one that could.
   const members = surveyed.map((member) => likeTheOthers(member, surveyed))
-  const future = { version, service: service.name, account: `${service.user}:${service.group}` }
-  const settings = members.map(({ etcd }) => (etcd === undefined ? {} : keptSettings(etcd, future)))
-  const common = commonEntries(settings)
-  const data = members.map(({ etcd }) => etcd && usable(etcd.dataDir, `/var/lib/${service.name}`))
-  const wal = members.map(
-    ({ etcd }) => etcd?.walDir && usable(parentOfLog(etcd.walDir), `/var/lib/${service.name}-wal`),
+  const afterConversion = { version, service: service.name, account: `${service.user}:${service.group}` }
+  const settingsByMember = members.map(({ etcd }) => (etcd === undefined ? {} : keptSettings(etcd, afterConversion)))
+  const commonSettings = commonEntries(settingsByMember)
+  const dataDirs = members.map(({ etcd }) => etcd && usableOr(etcd.dataDir, `/var/lib/${service.name}`))
+  const walDirs = members.map(
+    ({ etcd }) => etcd?.walDir && usableOr(parentOfLog(etcd.walDir), `/var/lib/${service.name}-wal`),
   )
-  const paths = pathsFor(service.name, data, wal)
+  const paths = pathsFor(service.name, dataDirs, walDirs)
   const nodes = Object.fromEntries(
     members.map((member, index): [string, Raw] => {
-      const own = Object.fromEntries(Object.entries(settings[index] ?? {}).filter(([flag]) => !(flag in common)))
-      const found = surveyed[index]?.etcd?.dataDir
-      const places = {
-        ...(paths.data === undefined && data[index] !== undefined && { data: data[index] }),
-        ...(paths.wal === undefined && wal[index] !== undefined && { wal: wal[index] }),
-        ...(found !== undefined && found !== data[index] && { found }),
+      const nodeSettings = Object.fromEntries(
+        Object.entries(settingsByMember[index] ?? {}).filter(([flag]) => !(flag in commonSettings)),
+      )
+      const currentDataDir = surveyed[index]?.etcd?.dataDir
+      const nodePaths = {
+        ...(paths.data === undefined && dataDirs[index] !== undefined && { data: dataDirs[index] }),
+        ...(paths.wal === undefined && walDirs[index] !== undefined && { wal: walDirs[index] }),
+        // `paths.found` tells where the data is now, if it must move before the conversion.
+        ...(currentDataDir !== undefined && currentDataDir !== dataDirs[index] && { found: currentDataDir }),
       }
       const node = {
-        ...nodeOf(member),
-        ...(Object.keys(places).length > 0 && { paths: places }),
-        ...(Object.keys(own).length > 0 && { settings: own }),
+        ...adoptedNode(member),
+        ...(Object.keys(nodePaths).length > 0 && { paths: nodePaths }),
+        ...(Object.keys(nodeSettings).length > 0 && { settings: nodeSettings }),
       }
       return [names[index] ?? member.entry.id, node]
     }),
@@ -58,35 +65,42 @@ export function inventoryOf({ members: surveyed }: Survey, { cluster, ssh }: Abo
     nodes,
     ...(ssh === undefined ? {} : { ssh }),
     ...(Object.keys(tls).length > 0 && { tls }),
-    ...(Object.keys(common).length > 0 && { settings: common }),
+    ...(Object.keys(commonSettings).length > 0 && { settings: commonSettings }),
     paths,
     service,
   }
 }
 
-/** etcd's names, or `node1`, `node2`, … if members share one, as many have etcd's default name. */
+/** The members' names in etcd, or `node1`, `node2`, … if one of them is repeated, invalid, or etcd's default. */
 export function namesFor(members: readonly SurveyedMember[]): string[] {
   const names = members.map(({ entry }) => entry.name)
   const areUsable = new Set(names).size === names.length && names.every((name) => nameProblem(name) === undefined)
   return areUsable && !names.includes('default') ? names : members.map((_, index) => `node${index + 1}`)
 }
 
-/** A directory that the unit cannot use must move before the conversion. */
-function usable(directory: string, otherwise: string): string {
-  return (hostPathProblem(directory) ?? ownFolderProblem(directory, 'data')) === undefined ? directory : otherwise
+/**
+ * Returns `otherwise` if our unit cannot use the directory. The user must then move the data there before the
+ * conversion.
+ */
+function usableOr(directory: string, otherwise: string): string {
+  return (hostPathProblem(directory) ?? managedFolderProblem(directory, 'data')) === undefined ? directory : otherwise
 }
 
-/** `adopt --convert` moves a log with another name than `member` into a directory of this name. */
+/**
+ * The inventory's `paths.wal` is the parent of the WAL directory, which etcd-deploy calls `member`. If it has another
+ * name now, `adopt --convert` moves the log into a subdirectory `member`.
+ */
 function parentOfLog(walDir: string): string {
   return walDir.replace(/\/member$/, '')
 }
 
 /** Binaries and settings get directories of their own, because the previous tool may change or delete its files. */
 function pathsFor(service: string, data: readonly (string | undefined)[], wal: readonly (string | undefined)[]) {
-  const same = (values: readonly (string | undefined)[]): string | undefined => {
+  const sharedValue = (values: readonly (string | undefined)[]): string | undefined => {
     return new Set(values).size === 1 ? values[0] : undefined
   }
-  const [oneData, oneWal] = [same(data), same(wal)]
+  const oneData = sharedValue(data)
+  const oneWal = sharedValue(wal)
   return {
     bin: `/opt/${service}/bin`,
     config: `/etc/${service}`,
@@ -95,7 +109,7 @@ function pathsFor(service: string, data: readonly (string | undefined)[], wal: r
   }
 }
 
-/** The entries that all have. */
+/** The entries that have the same value in all records. */
 export function commonEntries(all: readonly Record<string, unknown>[]): Record<string, unknown> {
   const [first = {}, ...others] = all
   return Object.fromEntries(
@@ -105,15 +119,15 @@ export function commonEntries(all: readonly Record<string, unknown>[]): Record<s
   )
 }
 
-/** One key after the other, with a comment where the value needs a reason. */
-export function inventoryText(raw: Raw, how: string, isOwn = false): string {
+/** Formats the inventory file, with a comment above each key whose value needs a reason. */
+export function adoptedInventoryText(raw: Raw, originComment: string, isSetUpByUs = false): string {
   const entries = Object.entries(raw).map(([key, value]) => {
-    const comment = isOwn ? undefined : comments[key]
-    return `${comment === undefined ? '' : `  // ${comment}\n`}  ${key}: ${sourceText(value, '  ')},\n`
+    const comment = isSetUpByUs ? undefined : comments[key]
+    return `${comment === undefined ? '' : `  // ${comment}\n`}  ${key}: ${typeScriptText(value, '  ')},\n`
   })
   return `import { defineInventory } from 'etcd-deploy'
 
-// ${how}
+// ${originComment}
 // \`etcd-deploy status\` and \`snapshot save\` work at once; \`etcd-deploy adopt --convert\` lets etcd-deploy manage the members.
 export default defineInventory({
 ${entries.join('')}})

@@ -1,13 +1,15 @@
 import { basename, resolve } from 'node:path/posix'
 
 import { hiddenBy } from '#deployed/service/sandbox.ts'
-import { defaultOf, flagIn } from '#etcd/settings/flag-defaults.ts'
-import { flags, type Flag, type FlagName } from '#etcd/settings/flags.ts'
+import { defaultOf, flagIn } from '#etcd/releases/flag-defaults.ts'
+import { flags, type Flag, type FlagName } from '#etcd/releases/flags.ts'
+import { futureRelease } from '#etcd/releases/named-releases.ts'
 import { withoutProtections } from '#etcd/settings/protections.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { flagEffect } from '../differences/effects.ts'
 
-interface Future {
+/** The release, the unit's name and the account with which the member will run once etcd-deploy has taken it over. */
+interface ConvertedService {
   version: string
   service: string
   /** `USER:GROUP` */
@@ -15,19 +17,21 @@ interface Future {
 }
 
 /**
- * Returns a member's `settings`, except those that only a past start needed or that other inventory keys set. The
- * protections of etcd are always among them, because etcd-deploy would turn on those that the inventory leaves out.
+ * Turns the flags of an etcd that another tool has set up into `settings` for its inventory. Leaves out defaults, the
+ * flags that etcd-deploy sets itself (`owned`), and those that no inventory may set (`refused`).
  */
-export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, unknown> {
-  const found = Object.entries(etcd.settings).flatMap(([name, value]): [string, string][] => {
+export function keptSettings(etcd: UnmanagedEtcd, future: ConvertedService): Record<string, unknown> {
+  const entries = Object.entries(etcd.settings).flatMap(([name, value]): [string, string][] => {
     const flag = flagIn(name, future.version)
     if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined) return []
-    if (isUsual(name, value, future.version)) return []
+    if (isDefault(name, value, future.version)) return []
     return [[name, name === 'log-outputs' ? withWritableLogFiles(value, etcd, future) : value]]
   })
-  const kept = withoutProtections(Object.fromEntries(found), future.version)
+  // Protections are safety flags that etcd-deploy turns on unless the inventory sets them. So that the member runs as
+  // before, this adds each one that is not set, with the value that keeps it off.
+  const kept = withoutProtections(Object.fromEntries(entries), future.version)
   return Object.fromEntries(
-    Object.entries(kept).map(([name, value]) => [name, readable(flags[name as FlagName], value)]),
+    Object.entries(kept).map(([name, value]) => [name, readableFlagValue(flags[name as FlagName], value)]),
   )
 }
 
@@ -35,15 +39,16 @@ export function keptSettings(etcd: FoundEtcd, future: Future): Record<string, un
  * Whether a flag only repeats etcd's default, so that the inventory can omit it. If the newest release has another
  * default, the flag is kept, so that an upgrade does not change the value.
  */
-function isUsual(name: string, value: string, version: string): boolean {
-  const releases = [version, ...(defaultOf(name, newest) === undefined ? [] : [newest])]
+function isDefault(name: string, value: string, version: string): boolean {
+  const releases = [version, ...(defaultOf(name, futureRelease) === undefined ? [] : [futureRelease])]
   return releases.every((each) => flagEffect(name, value, each).key === flagEffect(name, undefined, each).key)
 }
 
-const newest = '3.7.0'
-
-/** Another account may not write the present log files. systemd creates a directory for it. */
-function withWritableLogFiles(outputs: string, etcd: FoundEtcd, { service, account }: Future): string {
+/**
+ * If the converted member could not write a log file, as under another account, moves the file to a directory that
+ * systemd creates for the unit.
+ */
+function withWritableLogFiles(outputs: string, etcd: UnmanagedEtcd, { service, account }: ConvertedService): string {
   const moved = outputs.split(',').map((output) => {
     if (/^(default|stdout|stderr|systemd\/journal|\/dev\/.*)$/.test(output)) return output
     const file = resolve(etcd.cwd, output)
@@ -54,7 +59,7 @@ function withWritableLogFiles(outputs: string, etcd: FoundEtcd, { service, accou
 }
 
 /** The value of a flag as a person would write it in the inventory. */
-export function readable({ type }: Flag, value: string): unknown {
+export function readableFlagValue({ type }: Flag, value: string): unknown {
   if (type === 'bool') return value === 'true'
   if (type === 'gates')
     return Object.fromEntries(value.split(',').map((gate) => [gate.split('=')[0] ?? gate, gate.endsWith('=true')]))

@@ -1,32 +1,42 @@
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import { isAddress } from '#inventory/network/address.ts'
 import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
 import type { SurveyedMember } from '../survey/survey.ts'
 
 /**
- * Gives a member that could not be read the settings of one that was, with its own name and addresses. Its replacement
- * then runs like the others. URLs with an address that only the other host has are left out.
+ * When `adopt` writes the inventory of a running cluster, a dead member's settings cannot be read. This copies them
+ * from a member that was read (the model), and puts in the dead member's name and addresses: for example, `/data/etcd1`
+ * becomes `/data/etcd3`. Its replacement then runs like the others. URLs with an address that only the model's host has
+ * are left out.
  */
 export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMember[]): SurveyedMember {
   const model = all.find(({ etcd }) => etcd !== undefined)
   if (member.etcd !== undefined || model?.etcd === undefined) return member
-  const [from, to] = [wordsOf(model), wordsOf(member)]
-  const own = new Map(from.flatMap((word, index): [string, string][] => (word && to[index] ? [[word, to[index]]] : [])))
-  const words = [...own.keys()].toSorted((a, b) => b.length - a.length).map((word) => word.replaceAll(/\W/g, '\\$&'))
+  const from = addressesAndName(model)
+  const to = addressesAndName(member)
+  const replacements = new Map(
+    from.flatMap((word, index): [string, string][] => (word && to[index] ? [[word, to[index]]] : [])),
+  )
+  // Match only whole words, the longest first, so that 10.0.0.1 does not match in 10.0.0.12.
+  const words = [...replacements.keys()]
+    .toSorted((a, b) => b.length - a.length)
+    .map((word) => word.replaceAll(/\W/g, '\\$&'))
   const pattern = new RegExp(`(?<![A-Za-z\\d])(${words.join('|')})(?![A-Za-z\\d])`, 'g')
-  // A name such as `etcd` is also a part of paths that all members share.
-  const isShared = (text: string, of: (other: SurveyedMember) => string | undefined): boolean =>
-    all.some((other) => other !== model && of(other) === text)
-  const adapted = (text: string): string => text.replaceAll(pattern, (word) => own.get(word) ?? word)
-  const isOwn = (url: string): boolean => !isOfOneHost(url) || to.includes(placeIn(url)?.address)
+  // A value that a further member has too is copied unchanged. The model's name, such as `etcd`, may be a part of it
+  // only by chance.
+  const isShared = (text: string, pick: (other: SurveyedMember) => string | undefined): boolean =>
+    all.some((other) => other !== model && pick(other) === text)
+  const adapted = (text: string): string => text.replaceAll(pattern, (word) => replacements.get(word) ?? word)
+  const fitsMember = (url: string): boolean => !isHostSpecific(url) || to.includes(socketAddressIn(url)?.address)
   const { settings, dataDir, walDir } = model.etcd
   const entries = Object.entries(settings).flatMap(([flag, value]): [string, string][] => {
     const text = isShared(value, ({ etcd }) => etcd?.settings[flag]) ? value : adapted(value)
     if (!flag.startsWith('listen-')) return [[flag, text]]
     const all = text.split(',')
-    const urls = all.filter(isOwn)
-    // If the member's own listen address is unknown, use the default: loopback alone would lock out its clients.
-    const isUnknown = all.some(isOfOneHost) && !urls.some(isOfOneHost)
+    const urls = all.filter(fitsMember)
+    // If the member's own listen address is unknown, it must get the default: loopback alone would lock out its
+    // clients. The value `unknown` below is no URL, so the inventory gets no `listen` for it.
+    const isUnknown = all.some(isHostSpecific) && !urls.some(isHostSpecific)
     if (!isUnknown) return [[flag, urls.join(',')]]
     return flag === 'listen-metrics-urls' ? [] : [[flag, 'unknown']]
   })
@@ -41,16 +51,17 @@ export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMemb
   }
 }
 
-function wordsOf({ entry, address }: SurveyedMember): (string | undefined)[] {
+/** The SSH, client and peer address and the name, always in this order, so that those of two members can be paired. */
+function addressesAndName({ entry, address }: SurveyedMember): (string | undefined)[] {
   return [
     isAddress(address) ? address : undefined,
-    placeIn(entry.clientUrls[0] ?? '')?.address,
-    placeIn(entry.peerUrls[0] ?? '')?.address,
+    socketAddressIn(entry.clientUrls[0] ?? '')?.address,
+    socketAddressIn(entry.peerUrls[0] ?? '')?.address,
     entry.name,
   ]
 }
 
-function isOfOneHost(url: string): boolean {
-  const { address = '' } = placeIn(url) ?? {}
+function isHostSpecific(url: string): boolean {
+  const { address = '' } = socketAddressIn(url) ?? {}
   return isAddress(address) && !isLoopback(address) && !isWildcard(address)
 }

@@ -5,34 +5,38 @@ import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached } from '#observe/state.ts'
 import { checkSameData } from '#session/stages/same-data.ts'
-import { checkAlarms, unhealthyMember } from '../conversion/checks.ts'
-import { checkFoundCas } from '../conversion/given-cas.ts'
-import type { Comparison } from '../differences/differences.ts'
+import { checkAlarmsBeforeConversion, unhealthyMember } from '../conversion/checks.ts'
+import { checkAdoptedCas } from '../conversion/given-cas.ts'
+import type { AdoptionComparison } from '../differences/differences.ts'
 import { compareDirectories } from '../differences/directories.ts'
 import { namesFor } from '../inventory/inventory-of.ts'
-import { foundCas } from '../survey/found-cas.ts'
-import type { Reached } from '../survey/reach-hosts.ts'
-import type { Survey, Surveying } from '../survey/survey.ts'
+import { discoverCas } from '../survey/found-cas.ts'
+import type { ContactedHost } from '../survey/reach-hosts.ts'
+import type { ClusterSurvey, ClusterSurveyContext } from '../survey/survey.ts'
 import type { Obstacle } from './obstacles.ts'
-import { checkFoundHosts } from './preflight.ts'
+import { checkUnmanagedHosts } from './preflight.ts'
 
-/** Reads the hosts with the new inventory, as the conversion will, and runs its checks. */
+/**
+ * Reads the hosts with the inventory that `adopt` has just built, and runs the checks of `adopt --convert` in advance.
+ * So the user learns at once what would change, and what prevents the conversion.
+ */
 export async function examineHosts(
   written: Cluster,
-  { members }: Survey,
-  hosts: ReadonlyMap<string, Reached>,
-  { emit, signal }: Pick<Surveying, 'emit' | 'signal'>,
-): Promise<Comparison> {
+  { members }: ClusterSurvey,
+  hosts: ReadonlyMap<string, ContactedHost>,
+  { emit, signal }: Pick<ClusterSurveyContext, 'emit' | 'signal'>,
+): Promise<AdoptionComparison> {
   const names = namesFor(members)
-  const read = written.nodes.flatMap(({ name }) => {
+  const readMembers = written.nodes.flatMap(({ name }) => {
     const { etcd, address = '', status, trouble, wantsUser } = members[names.indexOf(name)] ?? {}
     const connection = hosts.get(address)?.connection
     // A container is never converted, and its paths and addresses are not those of the host.
     if (etcd === undefined || connection === undefined || ['container', 'pod'].includes(etcd.starter.kind)) return []
-    // Without credentials, the health of a member is unknown. `needsOf` reports that.
+    // Without credentials, the health of a member is unknown. `unmetNeeds` reports that.
     return [{ name, etcd, connection, failsReads: status !== undefined && trouble !== undefined && wantsUser !== true }]
   })
-  const etcds = new Map(read.map(({ name, etcd }) => [name, etcd]))
+  const etcds = new Map(readMembers.map(({ name, etcd }) => [name, etcd]))
+  // `found` tells the probes how to reach a member that another tool runs.
   const nodes = written.nodes.map((node) => {
     const etcd = etcds.get(node.name)
     return etcd === undefined ? node : { ...node, found: asMember(etcd, new Date()) }
@@ -40,26 +44,29 @@ export async function examineHosts(
   const cluster = { ...written, nodes }
   const context = {
     cluster,
-    connections: new Map(read.map(({ name, connection }) => [name, connection])),
+    connections: new Map(readMembers.map(({ name, connection }) => [name, connection])),
     emit,
     signal,
   }
   const observed = await observeHosts(context)
-  const isWell = (name: string): boolean => isHealthy(reached(observed, name))
+  const isMemberHealthy = (name: string): boolean => isHealthy(reached(observed, name))
   const problems = [
-    ...checkFoundHosts(cluster, etcds.keys(), observed),
-    ...checkFoundCas(cluster, foundCas(etcds)),
-    ...checkAlarms(cluster, observed),
-    ...read.flatMap(({ name, failsReads }) => (failsReads && !isWell(name) ? unhealthyMember(name) : [])),
-    ...(nodes.every(({ name }) => isWell(name)) ? await checkSameData(context, observed) : []),
+    ...checkUnmanagedHosts(cluster, etcds.keys(), observed),
+    ...checkAdoptedCas(cluster, discoverCas(etcds)),
+    ...checkAlarmsBeforeConversion(cluster, observed),
+    ...readMembers.flatMap(({ name, failsReads }) =>
+      failsReads && !isMemberHealthy(name) ? unhealthyMember(name) : [],
+    ),
+    ...(nodes.every(({ name }) => isMemberHealthy(name)) ? await checkSameData(context, observed) : []),
   ]
-  const unchecked = [...observed.hosts].flatMap(([member, on]) =>
-    on.kind === 'reached'
+  // A host that could not be read is an obstacle too.
+  const unchecked = [...observed.hosts].flatMap(([member, hostState]) =>
+    hostState.kind === 'reached'
       ? []
       : [
           {
             member,
-            message: `its host could not be checked: ${on.error.message}`,
+            message: `its host could not be checked: ${hostState.error.message}`,
             next: 'the conversion checks it again',
           },
         ],

@@ -1,5 +1,5 @@
 import { leafOf } from '#found/admission.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { Obstacle } from './obstacles.ts'
 
 interface Conversion {
@@ -13,7 +13,7 @@ interface Conversion {
  * cannot connect to such a peer, not even after a rollback.
  */
 export function expiredPeers(
-  etcds: ReadonlyMap<string, FoundEtcd>,
+  etcds: ReadonlyMap<string, UnmanagedEtcd>,
   { memberCount, renewed }: Conversion,
   now: Date,
 ): Obstacle[] {

@@ -1,23 +1,27 @@
 import { manual } from '#base/manual.ts'
 import { starterText } from '#etcd/found-member.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { NodeName } from '#inventory/model.ts'
-import type { Survey } from '../survey/survey.ts'
+import type { ClusterSurvey } from '../survey/survey.ts'
 import type { Obstacle } from './obstacles.ts'
 import { tlsObstacles } from './tls-obstacles.ts'
 
 type Fix = Omit<Obstacle, 'member'>
 
-/** The obstacles in what starts the members, and in the certificates on their hosts. */
-export function hostObstacles({ members }: Survey): Obstacle[] {
+/**
+ * In a conversion, etcd-deploy stops each etcd that another tool has set up, and starts it as its own unit. Lists the
+ * obstacles to that on the hosts: in the certificates, and in the `starter`, which is what runs etcd now, such as a
+ * unit, a static Pod's manifest or a container.
+ */
+export function hostObstacles({ members }: ClusterSurvey): Obstacle[] {
   return members.flatMap(({ entry, etcd }) =>
     (etcd === undefined
       ? []
       : [
-          ...ofStarter(etcd),
-          ...ofStop(etcd),
-          ...ofDynamicUser(etcd),
-          ...ofProcess(etcd),
+          ...starterObstacles(etcd),
+          ...stopCommandObstacles(etcd),
+          ...dynamicUserObstacles(etcd),
+          ...hiddenProcessObstacles(etcd),
           ...tlsObstacles(etcd, members.length === 1),
         ]
     ).map((fix) => ({ member: entry.name || entry.id, ...fix })),
@@ -25,47 +29,61 @@ export function hostObstacles({ members }: Survey): Obstacle[] {
 }
 
 /** Describes what a conversion does to the units of the hosts. */
-export function hostNotes(etcds: ReadonlyMap<NodeName, FoundEtcd>): string[] {
+export function hostNotes(etcds: ReadonlyMap<NodeName, UnmanagedEtcd>): string[] {
   const notes = [...etcds].flatMap(([name, etcd]) => notesOn(etcd).map((note) => ({ name, note })))
   return [...Map.groupBy(notes, ({ note }) => note)].map(
     ([note, all]) => `${all.map(({ name }) => name).join(', ')}: ${note}`,
   )
 }
 
-function notesOn({ starter, surroundings }: FoundEtcd): string[] {
+function notesOn({ starter, surroundings }: UnmanagedEtcd): string[] {
   if (surroundings === undefined) return []
-  const { related, hooks, closed = [] } = surroundings
-  const opened = closed.map(
+  const { related: tiedUnits, hooks: startHooks, closed: inaccessibleParents = [] } = surroundings
+  const permissionNotes = inaccessibleParents.map(
     (path) =>
       `if the member gets another account, the conversion runs chmod o+x ${path}${path === '/var/lib/etcd' ? ', and that account replaces etcd as its owner' : ''}`,
   )
-  if (starter.kind !== 'unit') return starter.kind === 'manifest' ? opened : []
+  if (starter.kind !== 'unit') return starter.kind === 'manifest' ? permissionNotes : []
   return [
-    related.length === 0
+    tiedUnits.length === 0
       ? `the conversion stops and masks ${starter.name}`
-      : `after the conversion, ${starter.name} stays active but runs nothing, for the units that are tied to it: ${related.join(', ')}`,
-    ...(hooks.length === 0
+      : `after the conversion, ${starter.name} stays active but runs nothing, for the units that are tied to it: ${tiedUnits.join(', ')}`,
+    ...(startHooks.length === 0
       ? []
-      : [`the new unit will not run ${hooks.join(', ')}; if the host needs them, move them to a unit of their own`]),
+      : [
+          `the new unit will not run ${startHooks.join(', ')}; if the host needs them, move them to a unit of their own`,
+        ]),
     ...(starter.isEnabled ? [] : [`${starter.name} is not enabled, but the new unit will start at each boot`]),
-    ...opened,
+    ...permissionNotes,
   ]
 }
 
-function ofStarter(etcd: FoundEtcd): Fix[] {
+function starterObstacles(etcd: UnmanagedEtcd): Fix[] {
   const { starter, containers = [] } = etcd
   switch (starter.kind) {
     case 'unit':
       return starter.file === '' || starter.file.startsWith('/run/systemd/transient/')
-        ? [ownUnit(etcd, `its unit ${starter.name} has no permanent file, so a rollback could not start it again`)]
+        ? [
+            needsDedicatedUnit(
+              etcd,
+              `its unit ${starter.name} has no permanent file, so a rollback could not start it again`,
+            ),
+          ]
         : []
     case 'shared': {
       const others =
         starter.others.length === 0 ? 'is not only for etcd' : `also runs ${starter.others.slice(0, 5).join(', ')}`
-      return [ownUnit(etcd, `it runs ${starterText(starter)}, which ${others}, so that unit must not be stopped`)]
+      return [
+        needsDedicatedUnit(etcd, `it runs ${starterText(starter)}, which ${others}, so that unit must not be stopped`),
+      ]
     }
     case 'unknown':
-      return [ownUnit(etcd, "it runs without a unit of the host's systemd, so a rollback could not start it again")]
+      return [
+        needsDedicatedUnit(
+          etcd,
+          "it runs without a unit of the host's systemd, so a rollback could not start it again",
+        ),
+      ]
     case 'manifest':
       return containers.length < 2
         ? []
@@ -86,7 +104,7 @@ function ofStarter(etcd: FoundEtcd): Fix[] {
   }
 }
 
-function ownUnit({ account, cwd, pid }: FoundEtcd, message: string): Fix {
+function needsDedicatedUnit({ account, cwd, pid }: UnmanagedEtcd, message: string): Fix {
   const steps = [
     `write /etc/systemd/system/etcd-own.service with User=${account.split(':')[0]}, WorkingDirectory=${cwd}, and the command line and ETCD_ variables of process ${pid}`,
     'stop etcd, and remove it from what starts it now',
@@ -98,8 +116,8 @@ function ownUnit({ account, cwd, pid }: FoundEtcd, message: string): Fix {
   }
 }
 
-/** Such a command may remove the member from its cluster, or delete its data. */
-function ofStop({ starter, surroundings }: FoundEtcd): Fix[] {
+/** Reports commands that run when the unit stops, as they may remove the member from its cluster or delete its data. */
+function stopCommandObstacles({ starter, surroundings }: UnmanagedEtcd): Fix[] {
   const stops = surroundings?.stops ?? []
   if (starter.kind !== 'unit' || stops.length === 0) return []
   return [
@@ -110,8 +128,8 @@ function ofStop({ starter, surroundings }: FoundEtcd): Fix[] {
   ]
 }
 
-/** systemd keeps the data of such a unit in /var/lib/private, behind a link that it needs for each start. */
-function ofDynamicUser({ starter, surroundings }: FoundEtcd): Fix[] {
+/** With DynamicUser=yes, systemd keeps the data in /var/lib/private, behind a link that it needs for each start. */
+function dynamicUserObstacles({ starter, surroundings }: UnmanagedEtcd): Fix[] {
   if (starter.kind !== 'unit' || surroundings?.hasDynamicUser !== true) return []
   return [
     {
@@ -121,7 +139,7 @@ function ofDynamicUser({ starter, surroundings }: FoundEtcd): Fix[] {
   ]
 }
 
-function ofProcess({ isHidden, pid }: FoundEtcd): Fix[] {
+function hiddenProcessObstacles({ isHidden, pid }: UnmanagedEtcd): Fix[] {
   if (isHidden !== true) return []
   return [
     {

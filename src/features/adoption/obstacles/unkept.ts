@@ -2,33 +2,34 @@ import { dirname } from 'node:path/posix'
 
 import { suggest, suggestAsIs } from '#base/suggest.ts'
 import { hiddenBy } from '#deployed/service/sandbox.ts'
+import { flagIn } from '#etcd/releases/flag-defaults.ts'
 import { atLeast, sameSeries } from '#etcd/releases/versions.ts'
-import { flagIn } from '#etcd/settings/flag-defaults.ts'
 import { readValue } from '#etcd/settings/setting-values.ts'
 import { issuerOf, leafOf, revokedAt } from '#found/admission.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { mountInsteadOfLink } from '#preflight/paths.ts'
-import { advertised, flagEffect } from '../differences/effects.ts'
+import { normalizedAdvertisedUrls, flagEffect } from '../differences/effects.ts'
 import type { ReadMember } from '../differences/running.ts'
 import { versionOf } from '../survey/survey.ts'
 import type { Obstacle } from './obstacles.ts'
 
-type Unkept = Omit<Obstacle, 'member'>
+type UnkeptSetting = Omit<Obstacle, 'member'>
 
 /**
- * Returns the differences that a user cannot simply accept, because the member would lose its data, its peers or a
- * protection that etcd-deploy does not know.
+ * Lists the settings of a member that etcd-deploy cannot keep in a conversion, in which it takes the member over from
+ * another tool and runs it in a new systemd unit. Unlike other differences, the user cannot accept these: the member
+ * would lose its data, its peers or a protection.
  */
 export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember): Obstacle[] {
   const all = [
-    release,
-    directories,
+    releaseMismatch,
+    misplacedDirectories,
     hiddenTargets,
-    peerAddress,
-    values,
-    files,
+    peerUrlMismatch,
+    unsupportedValues,
+    unreadableFiles,
     outgoingCertificate,
     unknownIssuer,
     tokenKeys,
@@ -36,8 +37,8 @@ export function unkeptSettings(cluster: Cluster, node: Node, member: ReadMember)
   return all.map((each) => ({ member: member.entry.name || member.entry.id, ...each }))
 }
 
-/** A release before 3.3 is an obstacle of the whole cluster. */
-function release(member: ReadMember, { version }: Cluster): Unkept[] {
+/** Reports a minor version other than the inventory's. Another check reports a release before 3.3. */
+function releaseMismatch(member: ReadMember, { version }: Cluster): UnkeptSetting[] {
   const running = versionOf(member) ?? version
   if (sameSeries(running, version) || !atLeast(running, '3.3')) return []
   return [
@@ -48,40 +49,42 @@ function release(member: ReadMember, { version }: Cluster): Unkept[] {
   ]
 }
 
-function directories({ etcd }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
+function misplacedDirectories({ etcd }: ReadMember, cluster: Cluster, node: Node): UnkeptSetting[] {
   const { data, wal } = clusterOn(cluster, node).paths
-  const moving = (what: string, flag: string, from: string, to: string): Unkept => ({
+  const moveAdvice = (what: string, flag: string, from: string, to: string): UnkeptSetting => ({
     message: `its ${what} is in ${from}, where the unit of etcd-deploy cannot use it`,
     next: `on one member at a time: stop etcd, move that directory to ${to}, set --${flag} to it, and start etcd`,
   })
   const { dataDir, walDir } = etcd
   const isWalKept = walDir === undefined || [wal, `${wal}/member`].includes(walDir)
   return [
-    ...(dataDir === data ? [] : [moving('data', 'data-dir', dataDir, data)]),
-    ...(isWalKept ? [] : [moving('log (WAL)', 'wal-dir', walDir, wal ?? `${data}/member/wal`)]),
+    ...(dataDir === data ? [] : [moveAdvice('data', 'data-dir', dataDir, data)]),
+    ...(isWalKept ? [] : [moveAdvice('log (WAL)', 'wal-dir', walDir, wal ?? `${data}/member/wal`)]),
   ]
 }
 
-/** A link above the data may lead into a directory that the new unit hides. */
-function hiddenTargets({ etcd: { links = [] } }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
+/** Reports a symbolic link above the data that leads into a directory which the sandbox of the new unit hides. */
+function hiddenTargets({ etcd: { links = [] } }: ReadMember, cluster: Cluster, node: Node): UnkeptSetting[] {
   const { data, wal } = clusterOn(cluster, node).paths
   return [...new Map(links.map(({ path, target }) => [path, target]))].flatMap(([path, target]) => {
-    const line = hiddenBy(target)
-    // Only a part of the inventory's paths may appear in a command.
-    const isOnWay = path !== '' && [data, wal].some((own) => own?.startsWith(`${path}/`))
-    if (!isOnWay || line === undefined || cluster.service.dropIn.some((each) => each.startsWith(`${line}=`))) return []
+    const hidingSetting = hiddenBy(target)
+    // The link's path comes from the host and goes into a suggested command, so it must be a prefix of the inventory's.
+    const isAncestor = path !== '' && [data, wal].some((directory) => directory?.startsWith(`${path}/`))
+    if (!isAncestor || hidingSetting === undefined) return []
+    const isOverridden = cluster.service.dropIn.some((each) => each.startsWith(`${hidingSetting}=`))
+    if (isOverridden) return []
     return {
-      message: `${path} is a symbolic link to ${target}, which the unit of etcd-deploy hides (${line})`,
+      message: `${path} is a symbolic link to ${target}, which the unit of etcd-deploy hides (${hidingSetting})`,
       next: `mount the same files there instead; as root on ${node.name}: ${mountInsteadOfLink(path, data)}`,
     }
   })
 }
 
 /** Reports a peer URL that differs from the inventory's. Other checks report a wrong scheme or several URLs. */
-function peerAddress({ entry }: ReadMember, cluster: Cluster, node: Node): Unkept[] {
+function peerUrlMismatch({ entry }: ReadMember, cluster: Cluster, node: Node): UnkeptSetting[] {
   const [url = '', ...others] = entry.peerUrls
   const desired = peerUrl(cluster, node).replace(/^https?/, url.startsWith('https:') ? 'https' : 'http')
-  if (others.length > 0 || advertised(url) === advertised(desired)) return []
+  if (others.length > 0 || normalizedAdvertisedUrls(url) === normalizedAdvertisedUrls(desired)) return []
   return [
     {
       message: `the other members know it as ${url}, but etcd-deploy needs ${desired}`,
@@ -90,12 +93,17 @@ function peerAddress({ entry }: ReadMember, cluster: Cluster, node: Node): Unkep
   ]
 }
 
-/** A value in the inventory is the user's choice, so it is only a difference. */
-function values({ etcd }: ReadMember, { version }: Cluster, node: Node): Unkept[] {
+/**
+ * Reports flag values that the inventory cannot express. If the inventory sets the flag, that is the user's choice, and
+ * is reported only as a difference.
+ */
+function unsupportedValues({ etcd }: ReadMember, { version }: Cluster, node: Node): UnkeptSetting[] {
   return Object.entries(etcd.settings).flatMap(([name, value]) => {
     const flag = flagIn(name, version)
+    // Skip the flags that etcd-deploy sets itself (`owned`), or that no inventory may set (`refused`).
     if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined || name in node.settings) return []
     const read = readValue(flag, value, version)
+    // The value is valid in an inventory, or it equals etcd's default and need not be set.
     if ('value' in read || flagEffect(name, value, version).key === flagEffect(name, undefined, version).key) return []
     return [
       {
@@ -106,13 +114,14 @@ function values({ etcd }: ReadMember, { version }: Cluster, node: Node): Unkept[
   })
 }
 
-function files({ etcd }: ReadMember): Unkept[] {
-  const lists = (['client', 'peer'] as const).filter((port) => revokedAt(etcd, port) === undefined)
+function unreadableFiles({ etcd }: ReadMember): UnkeptSetting[] {
+  const portsWithUnreadableCrl = (['client', 'peer'] as const).filter((port) => revokedAt(etcd, port) === undefined)
   return [
-    ...lists.map((port) => ({
+    ...portsWithUnreadableCrl.map((port) => ({
       message: `its revocation list ${etcd.settings[`${port}-crl-file`]} cannot be read`,
       next: 'restore that file, in PEM or DER',
     })),
+    // A configuration file that could be read has been replaced by its settings.
     ...(etcd.settings['config-file'] === undefined
       ? []
       : [
@@ -124,7 +133,7 @@ function files({ etcd }: ReadMember): Unkept[] {
   ]
 }
 
-function outgoingCertificate({ etcd }: ReadMember): Unkept[] {
+function outgoingCertificate({ etcd }: ReadMember): UnkeptSetting[] {
   const usages = leafOf(etcd, 'peer')?.usages ?? []
   const isUsable = usages.length === 0 || usages.includes('clientAuth') || usages.includes('any')
   if (isUsable || etcd.settings['peer-client-cert-file'] === undefined) return []
@@ -137,8 +146,10 @@ function outgoingCertificate({ etcd }: ReadMember): Unkept[] {
   ]
 }
 
-/** Without the CA, the conversion would create another one, which no client trusts. */
-export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): Unkept[] {
+/**
+ * Reports that the CA of the server certificate was not found. The conversion would create one that no client trusts.
+ */
+export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): UnkeptSetting[] {
   const server = leafOf(etcd, 'client')
   if (tls.mode === 'off' || server === undefined || issuerOf(etcd) !== undefined) return []
   return [
@@ -153,20 +164,20 @@ export function unknownIssuer({ etcd }: ReadMember, { tls }: Cluster): Unkept[] 
  * Finds token keys that the converted member could not read. The new unit has another working directory and hides some
  * directories of the host, and a new account cannot read the private key.
  */
-function tokenKeys({ etcd }: ReadMember, { service }: Cluster, { settings }: Node): Unkept[] {
+function tokenKeys({ etcd }: ReadMember, { service }: Cluster, { settings }: Node): UnkeptSetting[] {
   const keys = [...(settings['auth-token'] ?? '').matchAll(/(?:pub|priv)-key=([^,]+)/g)].map(([, file = '']) => file)
   const isHidden = (file: string): boolean => {
-    const line = hiddenBy(file)
-    return line !== undefined && !service.dropIn.some((each) => each.startsWith(`${line}=`))
+    const hidingSetting = hiddenBy(file)
+    return hidingSetting !== undefined && !service.dropIn.some((each) => each.startsWith(`${hidingSetting}=`))
   }
   const isOfOtherAccount = (file: string): boolean =>
     !etcd.account.startsWith(`${service.user}:`) &&
     etcd.settings['auth-token']?.split(',').includes(`priv-key=${file}`) === true
-  const lost = keys.filter((file) => !file.startsWith('/') || isHidden(file) || isOfOtherAccount(file))
-  if (lost.length === 0) return []
+  const unreadableKeys = keys.filter((file) => !file.startsWith('/') || isHidden(file) || isOfOtherAccount(file))
+  if (unreadableKeys.length === 0) return []
   return [
     {
-      message: `it reads ${lost.join(' and ')} for auth-token, which the unit of etcd-deploy could not read there`,
+      message: `it reads ${unreadableKeys.join(' and ')} for auth-token, which the unit of etcd-deploy could not read there`,
       next: `copy the keys to /etc/etcd-keys on each host, readable by ${service.user} (useradd --system ${service.user}, if it is new), and set their paths in auth-token in the inventory`,
     },
   ]

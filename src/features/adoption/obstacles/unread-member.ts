@@ -1,14 +1,14 @@
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { namesFor } from '../inventory/inventory-of.ts'
-import type { Survey, SurveyedMember } from '../survey/survey.ts'
+import type { ClusterSurvey, SurveyedMember } from '../survey/survey.ts'
 import type { Obstacle } from './obstacles.ts'
 
 /** `adopt` has written the inventory when the user reads its advice, and never overwrites one. */
 export const adoptAgain = 'delete the new inventory, and run adopt again'
 
 /** Explains a member whose process was not found. A failure of the controller's access is no sign of a dead member. */
-export function unreadMember(member: SurveyedMember, { members }: Survey): Obstacle {
+export function unreadMember(member: SurveyedMember, { members }: ClusterSurvey): Obstacle {
   const { entry, error, address, isAbsent } = member
   const node = namesFor(members)[members.indexOf(member)] ?? entry.id
   const { code = '', next = [] } = error instanceof DeployError ? error : {}

@@ -9,87 +9,108 @@ import { defaultCaYears, longLeafDays } from '#inventory/lifetimes.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { isAddress } from '#inventory/network/address.ts'
 import { isLoopback } from '#inventory/network/urls.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import { lifetimeMs } from '#pki/reissue.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 import { withoutDefaults, type Agreement } from './agreement.ts'
+import { withMetricsPortKey } from './metrics-port.ts'
 
 type Hosts = ReadonlyMap<NodeName, ReachedHost>
 
-/** Adds what the other files of the hosts tell to the inventory `raw`, which describes `cluster`. */
-export function withFiles(raw: Raw, cluster: Cluster, hosts: Hosts, agreement: Agreement): Raw {
-  const at = layoutOf(cluster)
-  const ons = [...hosts.values()]
-  const most = <T>(key: string, of: (on: ReachedHost) => T): T | undefined => agreement.ofMost(key, ons.map(of))
-  const adminGroup = most('service.adminGroup', ({ files }) => files.get(at.adminCa)?.group)
-  const isInstalled = most('binaries', ({ files }) => !files.has(at.binarySums))
+/**
+ * Completes the inventory `raw`, which is being rebuilt from the hosts because the original is lost. `raw` and
+ * `cluster` have what the units tell; this adds what other files tell, such as certificates and backup jobs.
+ * `agreement` picks the value that most hosts have.
+ */
+export function completeFromFiles(raw: Raw, cluster: Cluster, hosts: Hosts, agreement: Agreement): Raw {
+  const layout = layoutOf(cluster)
+  const hostStates = [...hosts.values()]
+  const majorityValue = <T>(key: string, pick: (hostState: ReachedHost) => T): T | undefined =>
+    agreement.ofMost(key, hostStates.map(pick))
+  const adminGroup = majorityValue('service.adminGroup', ({ files }) => files.get(layout.adminCa)?.group)
+  // etcd-deploy records checksums only for the binaries that it has installed itself.
+  const isPreinstalled = majorityValue('binaries', ({ files }) => !files.has(layout.binarySums))
   const { tls, sans } = certificateOptions(cluster, hosts, agreement)
   const nodes = Object.entries(raw['nodes'] as Record<string, Raw>).map(([name, node]) => [
     name,
     { ...node, ...(sans.has(name) && { sans: sans.get(name) }) },
   ])
-  const ttl = most('auth.tokenTtl', ({ files }) => {
-    const { DEPLOYED_TOKEN_KEY: key, ETCD_AUTH_TOKEN: token = '' } = envValues(files.get(at.env)?.text ?? '')
+  const tokenTtl = majorityValue('auth.tokenTtl', ({ files }) => {
+    const { DEPLOYED_TOKEN_KEY: key, ETCD_AUTH_TOKEN: token = '' } = envValues(files.get(layout.env)?.text ?? '')
+    // The token setting counts only if etcd-deploy has installed the key for it.
     return key && /,ttl=([\w.]+)$/.exec(token)?.[1]
   })
   return {
-    ...raw,
-    nodes: Object.fromEntries(nodes),
+    ...withMetricsPortKey({ ...raw, nodes: Object.fromEntries(nodes) }, cluster),
     ...withoutDefaults({
       tls: withoutDefaults({ ...(raw['tls'] as Raw), ...tls }),
       service: withoutDefaults({ ...(raw['service'] as Raw), adminGroup }, { adminGroup: 'etcd-admin' }),
-      binaries: isInstalled === true ? { installed: cluster.paths.bin } : undefined,
-      backup: backupOf(cluster, ons, agreement),
-      auth: ttl && (withoutDefaults({ tokenTtl: ttl }, { tokenTtl: defaultTokenTtl }) ?? {}),
+      binaries: isPreinstalled === true ? { installed: cluster.paths.bin } : undefined,
+      backup: backupOf(cluster, hostStates, agreement),
+      // A token key shows that the inventory had `auth`, so write `auth: {}` even if the lifetime is the default.
+      auth: tokenTtl && (withoutDefaults({ tokenTtl }, { tokenTtl: defaultTokenTtl }) ?? {}),
     }),
   }
 }
 
 function backupOf(cluster: Cluster, hosts: readonly ReachedHost[], agreement: Agreement): Raw | false | undefined {
-  const all = hosts.map((on) => backupOptionsOn(cluster, on))
-  const plain = agreement.ofMost(
+  const all = hosts.map((hostState) => backupOptionsOn(cluster, hostState))
+  const withoutCopying = agreement.ofMost(
     'backup',
     all.map((backup) => backup && { ...backup, copyWith: undefined, secrets: undefined }),
   )
-  const copies = agreement.ofAll(
+  // `copyWith` runs as a program on every host, so all hosts must agree on it, not only most.
+  const copying = agreement.ofAll(
     'backup.copyWith',
     all.map((backup) => (backup ? withoutDefaults({ copyWith: backup.copyWith, secrets: backup.secrets }) : undefined)),
   )
-  return plain && withoutDefaults({ ...plain, ...copies })
+  return withoutCopying && withoutDefaults({ ...withoutCopying, ...copying })
 }
 
-/** Returns the options with which the next certificates are like the present ones, and the further names of each node. */
+/**
+ * Derives the `tls` options from the hosts' certificates, so that renewed ones will be like them. `sans` has the
+ * additional names that only some nodes have.
+ */
 function certificateOptions(
   cluster: Cluster,
   hosts: Hosts,
   agreement: Agreement,
 ): { tls: Raw; sans: Map<NodeName, string[]> } {
-  const at = layoutOf(cluster)
-  const held = [...hosts].flatMap(([name, on]) => {
-    const [[leaf], [ca]] = [certificatesIn(on, at.serverCert), certificatesIn(on, at.adminCa)]
+  const layout = layoutOf(cluster)
+  const hostCertificates = [...hosts].flatMap(([name, hostState]) => {
+    const [leaf] = certificatesInHostFile(hostState, layout.serverCert)
+    const [ca] = certificatesInHostFile(hostState, layout.adminCa)
     return leaf === undefined || ca === undefined
       ? []
-      : [{ name, leaf, ca, revision: writerOf(on.files.get(at.env)?.text ?? '')?.revision ?? 0 }]
+      : [{ name, leaf, ca, revision: writerOf(hostState.files.get(layout.env)?.text ?? '')?.revision ?? 0 }]
   })
-  if (cluster.tls.mode === 'off' || held.length === 0) return { tls: {}, sans: new Map() }
-  const isShared = held.every(({ leaf }) => leaf.name.cn === cluster.name && leaf.name.cn !== held[0]?.name)
+  if (cluster.tls.mode === 'off' || hostCertificates.length === 0) return { tls: {}, sans: new Map() }
+  // A certificate that all members share has the cluster's name as its common name, instead of the node's.
+  const isShared = hostCertificates.every(
+    ({ leaf }) => leaf.name.cn === cluster.name && leaf.name.cn !== hostCertificates[0]?.name,
+  )
   const hasAddresses =
-    held.some(({ leaf }) => leaf.ipAddresses.some(isLoopback)) ||
+    hostCertificates.some(({ leaf }) => leaf.ipAddresses.some(isLoopback)) ||
     cluster.nodes.some(({ peer }) => isAddress(peer.address))
   const options = agreement.ofMost(
     'tls',
-    held.map(({ leaf, ca, revision }) => optionsOf(leaf, ca, revision)),
+    hostCertificates.map(({ leaf, ca, revision }) => optionsOf(leaf, ca, revision)),
   )
-  const each = { ...cluster, tls: { ...cluster.tls, ...(!hasAddresses && { ipAddresses: false as const }) } }
-  const requests = leafRequests(each, hosts).filter(({ kind }) => kind === 'server')
-  const unsettled = unsettledAddresses(cluster, hosts)
-  const further = held.map(({ name, leaf }) => {
-    const usual = [...unsettled, ...requests.filter((request) => isShared || request.name === name).flatMap(namesIn)]
-    return [name, namesIn(leaf).filter((san) => !usual.includes(san))] as const
+  const adjustedCluster = { ...cluster, tls: { ...cluster.tls, ...(!hasAddresses && { ipAddresses: false as const }) } }
+  // Names that etcd-deploy would not put into a certificate by itself must come from `sans`. Floating addresses do not
+  // count.
+  const requests = leafRequests(adjustedCluster, hosts).filter(({ kind }) => kind === 'server')
+  const floatingAddresses = unsettledAddresses(cluster, hosts)
+  const extraNames = hostCertificates.map(({ name, leaf }) => {
+    const automaticNames = [
+      ...floatingAddresses,
+      ...requests.filter((request) => isShared || request.name === name).flatMap(namesIn),
+    ]
+    return [name, namesIn(leaf).filter((san) => !automaticNames.includes(san))] as const
   })
-  const common = (further[0]?.[1] ?? []).filter((san) => further.every(([, names]) => names.includes(san)))
-  const own = further.map(([name, names]) => [name, names.filter((san) => !common.includes(san))] as const)
+  const common = (extraNames[0]?.[1] ?? []).filter((san) => extraNames.every(([, names]) => names.includes(san)))
+  const nodeNames = extraNames.map(([name, names]) => [name, names.filter((san) => !common.includes(san))] as const)
   return {
     tls: {
       ...options,
@@ -97,12 +118,16 @@ function certificateOptions(
       ...(!hasAddresses && { ipAddresses: false }),
       ...(common.length > 0 && { sans: common }),
     },
-    sans: new Map(own.filter(([, names]) => names.length > 0)),
+    sans: new Map(nodeNames.filter(([, names]) => names.length > 0)),
   }
 }
 
-/** Another CA may have chosen the subject and the lifetimes. A certificate ends early if its CA does. */
-function optionsOf(leaf: Certificate, ca: Certificate, revision: number): Raw | undefined {
+/**
+ * Derives the `tls` options from one host's certificate. The subject and lifetimes count only with a CA of etcd-deploy,
+ * as another CA may have chosen them. A certificate that expires with its CA may have been shortened, so its lifetime
+ * is ignored. `formatRevision` tells which release of etcd-deploy wrote the host's files.
+ */
+function optionsOf(leaf: Certificate, ca: Certificate, formatRevision: number): Raw | undefined {
   const { cn: _, ...subject } = leaf.name
   const isOurs = ca.name.cn?.startsWith('etcd CA ') === true
   const options = {
@@ -113,16 +138,17 @@ function optionsOf(leaf: Certificate, ca: Certificate, revision: number): Raw | 
       caYears: ca.notAfter.getUTCFullYear() - ca.notBefore.getUTCFullYear(),
     }),
   }
-  // Version 1 made CAs of ten years and certificates of one year by default. Such a cluster gets today's defaults.
-  const byDefault =
-    options.caYears === 10 &&
-    [longLeafDays, undefined, ...(revision < firstLongRevision ? [365] : [])].includes(options.leafDays)
-      ? { leafDays: options.leafDays, caYears: 10 }
-      : { leafDays: longLeafDays, caYears: defaultCaYears }
+  // Version 1 of etcd-deploy made CAs of ten years and certificates of one year by default. These lifetimes are left
+  // out of the inventory too, so that such a cluster gets today's defaults.
+  const defaultLeafDays = [longLeafDays, undefined, ...(formatRevision < firstLongRevision ? [365] : [])]
+  const hasOldDefaults = options.caYears === 10 && defaultLeafDays.includes(options.leafDays)
+  const byDefault = hasOldDefaults
+    ? { leafDays: options.leafDays, caYears: 10 }
+    : { leafDays: longLeafDays, caYears: defaultCaYears }
   return withoutDefaults(options, { key: 'ecdsa-p256', ...byDefault })
 }
 
-/** The revision of the files on hosts since which certificates are long by default. */
+/** The first revision of the files' format with which certificates last `longLeafDays` by default. */
 const firstLongRevision = 11
 
 function namesIn({ dnsNames, ipAddresses }: { dnsNames: readonly string[]; ipAddresses: readonly string[] }): string[] {

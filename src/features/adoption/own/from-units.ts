@@ -2,44 +2,52 @@ import { dirname } from 'node:path/posix'
 
 import type { Raw } from '#editing/answers.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { flagIn } from '#etcd/releases/flag-defaults.ts'
+import { oldestRelease } from '#etcd/releases/named-releases.ts'
 import { minorSeries } from '#etcd/releases/versions.ts'
-import { flagIn } from '#etcd/settings/flag-defaults.ts'
 import { withProtections } from '#etcd/settings/protections.ts'
 import { isLoopback, isWildcard } from '#inventory/network/urls.ts'
 import { defaultPaths } from '#inventory/paths/path-presets.ts'
 import { reservedPeerName } from '#pki/peer-name.ts'
 import { commonEntries } from '../inventory/inventory-of.ts'
-import { readable } from '../inventory/kept-settings.ts'
-import { nodeOf } from '../inventory/node-of.ts'
-import { oldestRelease } from '../inventory/valid-inventory.ts'
+import { readableFlagValue } from '../inventory/kept-settings.ts'
+import { adoptedNode } from '../inventory/node-of.ts'
 import { withoutDefaults, type Agreement } from './agreement.ts'
-import type { OwnUnit } from './units.ts'
+import type { ManagedUnit } from './units.ts'
 
-export interface OwnMember {
+export interface ManagedMember {
   entry: MemberEntry
   /** The address that SSH uses. */
   address: string
   /** Undefined if its host was not read. */
-  unit: OwnUnit | undefined
+  unit: ManagedUnit | undefined
 }
 
-/** The part of the inventory that the units and environment files tell. It is enough to read the rest. */
-export function inventoryOfUnits(cluster: string, members: readonly OwnMember[], agreement: Agreement): Raw {
+/**
+ * Rebuilds a lost inventory, as far as it follows from the units and environment files that etcd-deploy has written on
+ * the hosts. That is enough to read the hosts for the rest. `agreement` picks the value that most hosts have.
+ */
+export function inventoryOfUnits(cluster: string, members: readonly ManagedMember[], agreement: Agreement): Raw {
   const units = members.flatMap(({ unit }) => unit ?? [])
-  const most = <T>(key: string, of: (unit: OwnUnit) => T): T | undefined => agreement.ofMost(key, units.map(of))
-  const version = most('version', (unit) => unit.version) ?? units[0]?.version ?? oldestRelease
-  const settings = commonEntries(units.map((unit) => settingsOf(unit, version)))
-  const directories = commonEntries(units.map(directoriesOf))
+  const majorityValue = <T>(key: string, pick: (unit: ManagedUnit) => T): T | undefined =>
+    agreement.ofMost(key, units.map(pick))
+  const version = majorityValue('version', (unit) => unit.version) ?? units[0]?.version ?? oldestRelease
+  const commonSettings = commonEntries(units.map((unit) => settingsOf(unit, version)))
+  const commonDirectories = commonEntries(units.map(directoriesOf))
   const paths = {
-    bin: most('paths.bin', ({ lines }) => dirname(lines['ExecStart'] ?? '')),
-    config: most('paths.config', ({ lines }) => dirname(lines['EnvironmentFile'] ?? '')),
-    ...directories,
+    bin: majorityValue('paths.bin', ({ lines }) => dirname(lines['ExecStart'] ?? '')),
+    config: majorityValue('paths.config', ({ lines }) => dirname(lines['EnvironmentFile'] ?? '')),
+    ...commonDirectories,
   }
   const service = {
-    name: most('service.name', (unit) => unit.service),
-    user: most('service.user', ({ lines }) => lines['User']),
-    group: most('service.group', ({ lines }) => lines['Group']),
-    gomaxprocs: most('service.gomaxprocs', ({ environment }) => Number(environment['GOMAXPROCS']) || undefined),
+    name: majorityValue('service.name', (unit) => unit.service),
+    user: majorityValue('service.user', ({ lines }) => lines['User']),
+    group: majorityValue('service.group', ({ lines }) => lines['Group']),
+    gomaxprocs: majorityValue(
+      'service.gomaxprocs',
+      ({ environment }) => Number(environment['GOMAXPROCS']) || undefined,
+    ),
+    // A drop-in can run code on every host, so a majority is not enough: all hosts that were read must agree.
     dropIn: agreement.ofAll(
       'service.dropIn',
       units.map(({ dropIn }) => (dropIn.length === 0 ? undefined : dropIn)),
@@ -47,21 +55,21 @@ export function inventoryOfUnits(cluster: string, members: readonly OwnMember[],
   }
   const nodes = members.map((member): [string, Raw] => {
     const { unit } = member
-    const own = unit && {
-      paths: withoutDefaults(directoriesOf(unit), directories),
+    const overrides = unit && {
+      paths: withoutDefaults(directoriesOf(unit), commonDirectories),
       settings: withoutDefaults(
-        Object.fromEntries(Object.entries(settingsOf(unit, version)).filter(([flag]) => !(flag in settings))),
+        Object.fromEntries(Object.entries(settingsOf(unit, version)).filter(([flag]) => !(flag in commonSettings))),
       ),
     }
-    return [member.entry.name, { ...endpointsOf(member), ...withoutDefaults(own ?? {}) }]
+    return [member.entry.name, { ...endpointsOf(member), ...withoutDefaults(overrides ?? {}) }]
   })
   return {
     cluster,
     version,
     nodes: Object.fromEntries(nodes),
     ...withoutDefaults({
-      tls: most('tls.mode', tlsModeOf),
-      settings: withoutDefaults(settings),
+      tls: majorityValue('tls.mode', tlsModeOf),
+      settings: withoutDefaults(commonSettings),
       paths: withoutDefaults(paths, defaultPaths(undefined)),
       service: withoutDefaults(service, { name: 'etcd', user: 'etcd', group: 'etcd' }),
     }),
@@ -69,46 +77,54 @@ export function inventoryOfUnits(cluster: string, members: readonly OwnMember[],
 }
 
 /** The member as its own settings describe it. */
-export function entryOf({ settings }: OwnUnit, id = ''): MemberEntry {
+export function entryFromUnit({ settings }: ManagedUnit, id = ''): MemberEntry {
   const urls = (flag: string): string[] => settings[flag]?.split(',') ?? []
-  const [peerUrls, clientUrls] = [urls('initial-advertise-peer-urls'), urls('advertise-client-urls')]
+  const peerUrls = urls('initial-advertise-peer-urls')
+  const clientUrls = urls('advertise-client-urls')
   return { id, name: settings['name'] ?? '', peerUrls, clientUrls, isLearner: false }
 }
 
-function endpointsOf({ entry, address, unit }: OwnMember): Raw {
-  const node = nodeOf({ entry, address, etcd: unit && { settings: unit.settings, root: '' } })
+function endpointsOf({ entry, address, unit }: ManagedMember): Raw {
+  const node = adoptedNode({ entry, address, etcd: unit && { settings: unit.settings, root: '' } })
   const client = node['client'] as { listen?: string | string[]; advertise?: string[] } | undefined
   const listens = [client?.listen ?? []].flat()
   const [advertised] = client?.advertise ?? []
-  // The other hosts save their backups through `client.address`.
-  const isApart = listens.length > 0 && !listens.some((each) => isWildcard(each) || each === node['address'])
-  return isApart && advertised !== undefined && !isLoopback(advertised)
+  // If the member does not listen for clients at the node's address, set `client.address`, at which the other hosts
+  // reach it for their backups.
+  const hasSeparateClientAddress =
+    listens.length > 0 && !listens.some((each) => isWildcard(each) || each === node['address'])
+  return hasSeparateClientAddress && advertised !== undefined && !isLoopback(advertised)
     ? { ...node, client: { address: advertised, ...client } }
     : node
 }
 
-function directoriesOf({ settings }: OwnUnit): Record<string, unknown> {
+function directoriesOf({ settings }: ManagedUnit): Record<string, unknown> {
   return withoutDefaults({ data: settings['data-dir'], wal: settings['wal-dir']?.replace(/\/member$/, '') }) ?? {}
 }
 
-/** Keeps a flag that only repeats etcd's default too, because a member without it would have to restart. */
-function settingsOf({ cluster, settings, environment }: OwnUnit, version: string): Record<string, unknown> {
-  const derived: Record<string, string | undefined> = {
+/**
+ * Returns the flags that the user must have set: all but those that etcd-deploy sets by itself. A flag that only
+ * repeats etcd's default is kept too, because its removal would restart the member.
+ */
+function settingsOf({ cluster, settings, environment }: ManagedUnit, version: string): Record<string, unknown> {
+  const automaticValues: Record<string, string | undefined> = {
     ...withProtections({}, version),
     'peer-cert-allowed-cn': reservedPeerName(cluster),
     ...(minorSeries(version) === '3.4' && { logger: 'zap' }),
     ...(environment['DEPLOYED_TOKEN_KEY'] !== undefined && { 'auth-token': settings['auth-token'] }),
   }
-  const own = Object.entries(settings).flatMap(([name, value]): [string, unknown][] => {
+  const entries = Object.entries(settings).flatMap(([name, value]): [string, unknown][] => {
     const flag = flagIn(name, version)
-    if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined || derived[name] === value)
+    // An inventory cannot have flags that etcd-deploy always sets itself (`owned`), or that it forbids (`refused`).
+    if (flag === undefined || flag.owned !== undefined || flag.refused !== undefined || automaticValues[name] === value)
       return []
-    return [[name, readable(flag, value)]]
+    return [[name, readableFlagValue(flag, value)]]
   })
-  return Object.fromEntries(own)
+  return Object.fromEntries(entries)
 }
 
-function tlsModeOf({ settings }: OwnUnit): Raw | undefined {
+/** Returns undefined for the default, mutual TLS. Only that mode has a revocation list for clients. */
+function tlsModeOf({ settings }: ManagedUnit): Raw | undefined {
   if (settings['cert-file'] === undefined) return { mode: 'off' }
   if (settings['client-crl-file'] === undefined) return { mode: 'server' }
   return settings['client-cert-auth'] === 'true' ? undefined : { clientCertAuth: false }

@@ -5,10 +5,10 @@ import { reportedVersion } from '#etcd/releases/reported-version.ts'
 import { releaseIn } from '#etcd/releases/versions.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import { nameProblem } from '#inventory/names.ts'
-import type { Reached } from '../survey/reach-hosts.ts'
+import type { ContactedHost } from '../survey/reach-hosts.ts'
 
 /** A member that etcd-deploy has set up, as its unit and its environment file describe it. */
-export interface OwnUnit {
+export interface ManagedUnit {
   cluster: string
   service: string
   version: string | undefined
@@ -20,8 +20,8 @@ export interface OwnUnit {
   settings: Readonly<Record<string, string>>
 }
 
-/** A host that could not be read has none, as it may be that of a dead member. */
-export async function readOwnUnits(host: Reached | undefined, signal: AbortSignal): Promise<OwnUnit[]> {
+/** Returns no units for a host that could not be read, instead of failing: it may be the host of a dead member. */
+export async function readManagedUnits(host: ContactedHost | undefined, signal: AbortSignal): Promise<ManagedUnit[]> {
   const connection = host?.error === undefined ? host?.connection : undefined
   if (connection?.kind !== 'connected') return []
   const options = { what: 'look for units of etcd-deploy', signal, timeoutMs: 60_000 }
@@ -29,11 +29,11 @@ export async function readOwnUnits(host: Reached | undefined, signal: AbortSigna
   return stdout.split('\n', 100).flatMap((line) => {
     const [service = '', version = '', ...files] = line.split(' ')
     const [unit = '', env = ''] = files.map((text) => Buffer.from(text, 'base64').toString())
-    return ownUnit(service, version, unit, env) ?? []
+    return managedUnit(service, version, unit, env) ?? []
   })
 }
 
-export function ownUnit(service: string, version: string, unit: string, env: string): OwnUnit | undefined {
+export function managedUnit(service: string, version: string, unit: string, env: string): ManagedUnit | undefined {
   const cluster = /^# Managed by etcd-deploy for cluster (\S+);/.exec(unit)?.[1] ?? ''
   const environment = envValues(env)
   if ([cluster, service, environment['ETCD_NAME'] ?? ''].some((name) => nameProblem(name) !== undefined))

@@ -5,7 +5,10 @@ import type { AskPerson } from '#ui/ask.ts'
 import type { Adopted } from '../adopted.ts'
 import { accessOption } from '../differences/differences.ts'
 
-/** The previous set-up has its own revocation list, or none. `--yes` does not answer this question. */
+/**
+ * Asks before a revert would admit revoked certificates again: the previous set-up has its own revocation list, or
+ * none. `--yes` does not answer this question.
+ */
 export async function confirmReadmitted(
   ask: Pick<AskPerson, 'confirm'>,
   revoked: readonly { serial: string }[],

@@ -18,12 +18,12 @@ export async function replacedProgram(
   const options = { what: 'read the release of the previous etcd', signal, timeoutMs: 30_000 }
   const output = (await runScript(hostOf(connections, host), script, options)).stdout
   // Accept output without a version: on arm64, etcd before 3.5 prints none unless ETCD_UNSUPPORTED_ARCH is set.
-  const found = /^(?:etcd Version: (\S+)|missing)$/m.exec(output)
-  if (found === null || found[1] === version) return []
+  const match = /^(?:etcd Version: (\S+)|missing)$/m.exec(output)
+  if (match === null || match[1] === version) return []
   return [
     refusedError({
       host,
-      message: `its previous program ${executable} is ${found[1] === undefined ? 'missing' : `etcd ${found[1]} now`}, and the member runs ${version}`,
+      message: `its previous program ${executable} is ${match[1] === undefined ? 'missing' : `etcd ${match[1]} now`}, and the member runs ${version}`,
       next: `install etcd ${version} at this path on ${host}, then run the same command again`,
     }),
   ]

@@ -8,8 +8,8 @@ import type { Session } from '#session/session.ts'
 
 /** `adopt --revert` stops and deletes our unit, so any unit that requires it would stop and could not start again. */
 export async function requiringUnits(session: Session, names: Iterable<NodeName>): Promise<DeployError[]> {
-  const found = await Promise.all([...names].map((name) => requiringUnitsOn(session, name)))
-  return found.flat()
+  const errors = await Promise.all([...names].map((name) => requiringUnitsOn(session, name)))
+  return errors.flat()
 }
 
 async function requiringUnitsOn({ cluster, connections, signal }: Session, host: NodeName): Promise<DeployError[]> {

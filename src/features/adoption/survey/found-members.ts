@@ -1,4 +1,4 @@
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { memberOfNode } from '#observe/members.ts'
@@ -8,9 +8,12 @@ import { obstaclesTo, type Obstacle } from '../obstacles/obstacles.ts'
 import { asksForUser } from './root-certificate.ts'
 import type { SurveyedMember } from './survey.ts'
 
-type Etcds = ReadonlyMap<NodeName, FoundEtcd>
+type Etcds = ReadonlyMap<NodeName, UnmanagedEtcd>
 
-/** The nodes of these running members, for a comparison. */
+/**
+ * Pairs each member that another tool still runs (`etcds`) with its node in the inventory, so that the two can be
+ * compared.
+ */
 export function pairsOf(cluster: Cluster, etcds: Etcds, observed: ObservedState): { node: Node; member: ReadMember }[] {
   return cluster.nodes.flatMap((node) => {
     const etcd = etcds.get(node.name)
@@ -18,7 +21,10 @@ export function pairsOf(cluster: Cluster, etcds: Etcds, observed: ObservedState)
   })
 }
 
-/** Returns the obstacles of these members and of the cluster, whose size, releases and hosts include all nodes. */
+/**
+ * Returns what prevents etcd-deploy from taking over the members in `etcds`, once an inventory exists. The other nodes
+ * count only for the checks of the whole cluster, such as that all run the same release.
+ */
 export function obstaclesOf(
   cluster: Cluster,
   etcds: Etcds,
@@ -26,6 +32,8 @@ export function obstaclesOf(
   isAuthOn = asksForUser(observed),
 ): Obstacle[] {
   const members = cluster.nodes.map((node) => surveyed(cluster, node, etcds.get(node.name), observed))
+  // The checks take a survey, as `adopt ADDRESS` makes it without an inventory. Build one from the inventory, and leave
+  // empty what is not known here: the cluster ID, the keys of the v2 API, and other clusters on the hosts.
   const survey = {
     clusterId: '',
     members,
@@ -37,7 +45,12 @@ export function obstaclesOf(
   return obstaclesTo(survey, new Date(), ({ etcd }) => etcd !== undefined)
 }
 
-function surveyed(cluster: Cluster, node: Node, etcd: FoundEtcd | undefined, observed: ObservedState): SurveyedMember {
+function surveyed(
+  cluster: Cluster,
+  node: Node,
+  etcd: UnmanagedEtcd | undefined,
+  observed: ObservedState,
+): SurveyedMember {
   const { name } = node
   // If the member rejects etcdctl, there is no member list. Guess its entry, so that its obstacles are still reported.
   const clientUrls = etcd?.settings['advertise-client-urls']?.split(',') ?? []

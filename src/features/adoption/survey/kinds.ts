@@ -1,19 +1,19 @@
 import { refusedError } from '#base/errors.ts'
 import { suggestAsIs } from '#base/suggest.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 
-interface Kind {
+interface Product {
   name: string
   /** Why etcd-deploy must not manage this etcd. */
   why: string
   next: string
-  isThis(etcd: FoundEtcd): boolean
+  isThis(etcd: UnmanagedEtcd): boolean
 }
 
 const bySnapshot = `to move its data: save a snapshot, form a new cluster with ${suggestAsIs`snapshot restore FILE`}, and point the product to it`
 
 /** Products that run an etcd of their own and would undo or break every change of it. */
-const kinds: readonly Kind[] = [
+const products: readonly Product[] = [
   {
     name: 'RKE2',
     why: 'RKE2 writes the manifest of its etcd itself, and adds and removes the members',
@@ -60,18 +60,18 @@ const kinds: readonly Kind[] = [
   },
 ]
 
-export function isOfProduct(etcd: FoundEtcd): boolean {
-  return kinds.some(({ isThis }) => isThis(etcd))
+export function isOfProduct(etcd: UnmanagedEtcd): boolean {
+  return products.some(({ isThis }) => isThis(etcd))
 }
 
 /** Refuses the etcd of another product. */
-export function checkKind(etcd: FoundEtcd, address: string): void {
-  const kind = kinds.find(({ isThis }) => isThis(etcd))
-  if (kind === undefined) return
+export function checkKind(etcd: UnmanagedEtcd, address: string): void {
+  const product = products.find(({ isThis }) => isThis(etcd))
+  if (product === undefined) return
   throw refusedError({
     host: address,
-    message: `this etcd belongs to ${kind.name} and cannot be adopted: ${kind.why}`,
+    message: `this etcd belongs to ${product.name} and cannot be adopted: ${product.why}`,
     tried: `look at process ${etcd.pid} (${etcd.executable})`,
-    next: kind.next,
+    next: product.next,
   })
 }

@@ -1,13 +1,13 @@
 import { plainWord } from '#base/plain-word.ts'
 import type { MemberEntry, MemberList } from '#etcd/etcdctl-output.ts'
 import { isPlainUrl } from '#etcd/reported-url.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 
 /**
  * Infers the member list from the settings and logs of the running processes, because no member reports it without
  * quorum or credentials.
  */
-export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
+export function presumedMembers(etcds: readonly UnmanagedEtcd[]): MemberList {
   const running = etcds.map(entryOf)
   const missing = new Map(
     etcds
@@ -21,7 +21,7 @@ export function presumedMembers(etcds: readonly FoundEtcd[]): MemberList {
 }
 
 /** The members with which an etcd was first started. Later changes of the membership are missing. */
-export function initialMembers({ settings }: Pick<FoundEtcd, 'settings'>): MemberEntry[] {
+export function initialMembers({ settings }: Pick<UnmanagedEtcd, 'settings'>): MemberEntry[] {
   const pairs = listIn(settings['initial-cluster']).flatMap((pair) => {
     const [, name, url] = /^([^=]+)=(.+)$/.exec(pair) ?? []
     return name === undefined || url === undefined || !isPlainUrl(url) ? [] : [{ name: plainWord(name), url }]
@@ -36,7 +36,7 @@ export function initialMembers({ settings }: Pick<FoundEtcd, 'settings'>): Membe
 }
 
 /** Compares the cluster IDs. If they could not be read, compares the cluster tokens and the initial member names. */
-export function isSameCluster(seed: FoundEtcd, other: FoundEtcd): boolean {
+export function isSameEtcdCluster(seed: UnmanagedEtcd, other: UnmanagedEtcd): boolean {
   if (seed.ids !== undefined && other.ids !== undefined) return seed.ids.clusterId === other.ids.clusterId
   return (
     seed === other ||
@@ -45,7 +45,7 @@ export function isSameCluster(seed: FoundEtcd, other: FoundEtcd): boolean {
   )
 }
 
-function entryOf({ settings, ids }: FoundEtcd): MemberEntry {
+function entryOf({ settings, ids }: UnmanagedEtcd): MemberEntry {
   return {
     id: ids?.memberId ?? '',
     name: plainWord(settings['name'] ?? 'default'),

@@ -4,28 +4,32 @@ import { adminName, certificateFiles, leafRequests } from '#desired/certificate-
 import { issueTimes } from '#desired/issue-times.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
-import { logsInByCertificate } from '#found/admission.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import { usesCommonNameAsUser } from '#found/admission.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { lend, newLoanFolder } from '#login/lend.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { KeyPair } from '#pki/ca.ts'
 import { makeLeaf } from '#pki/leaf.ts'
+import { isAdminName } from '#pki/own-client.ts'
 import { isSignerOf } from '#pki/signer/issuing-ca.ts'
 import { requestedOf } from '#pki/signer/request.ts'
 import { signWithProgram } from '#pki/signer/sign-with-program.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
 import { withKey } from '../conversion/import-certificates.ts'
-import { foundCas } from './found-cas.ts'
+import { discoverCas } from './found-cas.ts'
 
-/** Returns true if a member answers only authenticated users, and no certificate on its host is allowed to read. */
+/**
+ * Returns true if a member answers only authenticated users, and no certificate on its host is allowed to read. Only
+ * members that another tool runs (`found`) count.
+ */
 export function asksForUser(observed: ObservedState): boolean {
   return reachedHosts(observed).some(([, { found, etcd }]) => found !== undefined && etcd?.login !== undefined)
 }
 
 interface Lending {
-  etcds: ReadonlyMap<NodeName, FoundEtcd>
+  etcds: ReadonlyMap<NodeName, UnmanagedEtcd>
   observed: ObservedState
   /** The CAs whose keys the user has named. */
   given: readonly KeyPair[] | undefined
@@ -34,40 +38,43 @@ interface Lending {
 }
 
 /**
- * Issues a certificate for the user root with the key or the signer of the members' CA, and lends it to the hosts. So
- * all checks can run before anything is written there or in `pki/`. Returns the cluster that logs in with it, or
- * undefined if the key is unknown.
+ * A conversion takes over members that another tool has set up. With authentication on, its checks must log in before
+ * anything permanent is written. So this issues a short-lived certificate for etcd's user root, and lends it to the
+ * hosts: it goes into a temporary directory under /run. Returns the cluster that logs in with it. Returns undefined if
+ * the members accept no login by certificate, or if neither their CA's key nor a program that signs for it is known.
  */
 export async function lendRootCertificate(
   session: Session,
-  { etcds, observed, given, check }: Lending,
+  { etcds, observed, given: userCas, check }: Lending,
 ): Promise<Cluster | undefined> {
   const { cluster, connections, signal, ask } = session
-  const [ca] = foundCas(etcds, given)
-  if (ca === undefined || ![...etcds.values()].every(logsInByCertificate)) return undefined
+  const [ca] = discoverCas(etcds, userCas)
+  if (ca === undefined || ![...etcds.values()].every(usesCommonNameAsUser)) return undefined
   const { signer } = cluster.pki
+  // The key comes from the user (`given`), or is on a host (`at`).
   const hasKey = (ca.given ?? ca.at) !== undefined
-  const program = !hasKey &&
+  const signerProgram = !hasKey &&
     isSignerOf(signer, ca.certificate) &&
     signer?.signWith && { ...signer, signWith: signer.signWith }
-  if (!hasKey && !program) return undefined
+  if (!hasKey && !signerProgram) return undefined
   await check()
-  const where = ca.given === undefined ? ` in ${ca.at?.key} on ${ca.at?.name}` : ''
-  const question = `etcd's authentication is on. Issue a certificate for its user root, with ${program ? 'tls.signer' : `the key of the CA${where}`}?`
+  const keyLocation = ca.given === undefined ? ` in ${ca.at?.key} on ${ca.at?.name}` : ''
+  const question = `etcd's authentication is on. Issue a certificate for its user root, with ${signerProgram ? 'tls.signer' : `the key of the CA${keyLocation}`}?`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
-  const { certificate, key } = await withKey(session, ca)
+  const { certificate: caCertificate, key: caKey } = await withKey(session, ca)
   const request = { kind: 'client', cn: 'root', subject: {}, days: 2, key: cluster.tls.key } as const
   const times = issueTimes(observed, Date.now(), request.days)
   const wanted = { ...request, ...times, name: adminName, dnsNames: [], ipAddresses: [] }
-  const leaf = program
-    ? await signWithProgram(program, wanted, {
+  const leaf = signerProgram
+    ? await signWithProgram(signerProgram, wanted, {
         requested: requestedOf(wanted, []),
-        ca: { certificate },
+        ca: { certificate: caCertificate },
         // Accept any deviation from the request, because the login that follows tests the certificate.
         tolerates: () => true,
+        // No serial number counts as used already.
         isTaken: () => false,
       })
-    : key && (await makeLeaf({ certificate, key }, wanted))
+    : caKey && (await makeLeaf({ certificate: caCertificate, key: caKey }, wanted))
   if (leaf === undefined) return undefined
   const folder = newLoanFolder()
   const paths = { cert: `${folder}/root.crt`, key: `${folder}/root.key` }
@@ -80,21 +87,24 @@ export async function lendRootCertificate(
   return loggingInWith(cluster, paths)
 }
 
-/** Installs the certificate of root from `pki/` beside our settings on each host, where later searches find it. */
+/**
+ * The permanent counterpart of `lendRootCertificate`: installs root's certificate from `pki/` on each host that the
+ * other tool still runs, where later runs find it. Returns the session that logs in with it.
+ */
 export async function installRootCertificate(session: Session, observed: ObservedState): Promise<Session> {
   const { cluster, connections, signal } = session
   const store = await session.state.openPkiToSign()
   if (store === undefined) return session
   if (store.leaf(adminName, 'client') === undefined) {
-    const requests = leafRequests(cluster, new Map(reachedHosts(observed))).filter(({ name }) => name === adminName)
+    const requests = leafRequests(cluster, new Map(reachedHosts(observed))).filter(({ name }) => isAdminName(name))
     const times = issueTimes(observed, Date.now(), cluster.tls.leafDays)
     await store.issue(requests.map((request) => ({ ...request, ...times })))
   }
-  // The state directory shows that the files beside it are ours.
+  // Also create the state directory, which tells later runs that these files belong to etcd-deploy.
   const { adminDir, adminCert, adminKey, stateDir } = layoutOf(cluster)
-  const found = cluster.nodes.filter((node) => node.found !== undefined)
+  const unmanagedNodes = cluster.nodes.filter((node) => node.found !== undefined)
   await Promise.all(
-    found.map(async (node) => {
+    unmanagedNodes.map(async (node) => {
       const files = certificateFiles(cluster, node, store, [])
         .flatMap((group) => group.files)
         .filter(({ path }) => path.startsWith(`${adminDir}/`))

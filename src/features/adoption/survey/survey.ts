@@ -6,32 +6,32 @@ import {
   type MemberEntry,
   type MemberList,
 } from '#etcd/etcdctl-output.ts'
-import { placeIn } from '#etcd/reported-url.ts'
-import { readAuth, type FoundAuth } from '#features/auth/api.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
+import { readAuth, type CurrentAuth } from '#features/auth/api.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { isLoopbackHost, isWildcard } from '#inventory/network/urls.ts'
 import { loginIn, type ObservedLogin } from '#observe/parse/login.ts'
-import { foundAccess } from './ask-found.ts'
+import { unmanagedAccessArgs } from './ask-found.ts'
 import { checkKind } from './kinds.ts'
-import { initialMembers, isSameCluster, presumedMembers } from './presumed-members.ts'
-import { reachHosts, type Askable, type Reached, type Reaching } from './reach-hosts.ts'
+import { initialMembers, isSameEtcdCluster, presumedMembers } from './presumed-members.ts'
+import { reachHosts, type QueryableEtcd, type ContactedHost, type ReachContext } from './reach-hosts.ts'
 
 /** A running cluster that etcd-deploy has not set up, as its hosts and its own member list show it. */
-export interface Survey {
+export interface ClusterSurvey {
   clusterId: string
   members: readonly SurveyedMember[]
-  /** No member has reported the list, so it comes from their settings. */
+  /** True if no member has reported the member list, so that `members` is derived from their settings. */
   isPresumed?: boolean
   isAuthOn: boolean
   /** The password of root is known. */
   hasPassword?: boolean
   /** The users and roles, if authentication is on and they could be read. */
-  users?: FoundAuth | undefined
-  /** The first keys of the API that etcd had before version 3. */
+  users?: CurrentAuth | undefined
+  /** The first few keys in etcd's old v2 store, if it has any. */
   v2Keys: readonly string[]
-  /** Other clusters on these hosts. */
-  besides: readonly FoundEtcd[]
+  /** The etcd processes on these hosts that are no members of this cluster. */
+  besides: readonly UnmanagedEtcd[]
 }
 
 export interface SurveyedMember {
@@ -39,7 +39,7 @@ export interface SurveyedMember {
   /** The address that SSH uses. */
   address: string
   /** Undefined if the host was not reached, or if the member does not run there. */
-  etcd: FoundEtcd | undefined
+  etcd: UnmanagedEtcd | undefined
   status: EndpointStatus | undefined
   error: Error | undefined
   /** Its host was read, and the member does not run there. */
@@ -56,92 +56,108 @@ export function versionOf({ status, etcd }: Pick<SurveyedMember, 'status' | 'etc
   return status?.version ?? (etcd?.version === '' ? undefined : etcd?.version)
 }
 
-export interface Surveying extends Reaching {
+export interface ClusterSurveyContext extends ReachContext {
   /** SSH addresses by the names of members. */
   places: ReadonlyMap<string, string>
   /** The client port that selects one of several clusters on the same hosts. */
   port: number | undefined
 }
 
-/** Finds the cluster from any of its members: the others are in etcd's member list. `hosts` has those of `addresses`. */
+/**
+ * Surveys the cluster that has a member at one of the user's `addresses`, and finds the others in etcd's member list.
+ * `hosts` must hold the hosts at `addresses`; those of the other members are added to it.
+ */
 export async function surveyCluster(
-  hosts: Map<string, Reached>,
+  hosts: Map<string, ContactedHost>,
   addresses: readonly string[],
-  about: Surveying,
-): Promise<Survey> {
+  about: ClusterSurveyContext,
+): Promise<ClusterSurvey> {
   const seeds = seedsOn(hosts, about.port)
-  const running = addresses.filter((address) => hosts.get(address)?.etcds.length !== 0)
+  const addressesWithEtcd = addresses.filter((address) => hosts.get(address)?.etcds.length !== 0)
   const { list, isPresumed } = await listMembers(hosts, seeds, about)
-  // etcd sorts them by their IDs. Members may have the same name.
-  const nameAndPlace = ({ name, peerUrls }: MemberEntry): string => `${name} ${peerUrls.join(' ')}`
+  // etcd lists members by ID. Sort them by name instead, and by peer URL if two have the same name.
+  const sortKey = ({ name, peerUrls }: MemberEntry): string => `${name} ${peerUrls.join(' ')}`
   const entries = list.members.toSorted((one, other) =>
-    nameAndPlace(one).localeCompare(nameAndPlace(other), 'en', { numeric: true }),
+    sortKey(one).localeCompare(sortKey(other), 'en', { numeric: true }),
   )
-  const given = await givenPlaces(hosts, running)
-  const whereabouts = entries.map((entry) => addressOf(entry, running, new Map([...given, ...about.places])))
-  await reachHosts(whereabouts, about, hosts)
-  const members = await Promise.all(entries.map((entry, index) => memberAt(entry, whereabouts[index] ?? '', hosts)))
-  const own = new Set(members.flatMap(({ etcd }) => etcd ?? []))
-  const found = [...hosts.values()].flatMap(({ etcds }) => etcds)
-  const answers = await Promise.all(found.filter(({ etcd }) => own.has(etcd)).map(({ answers }) => answers()))
+  const addressesById = await readAddressesById(hosts, addressesWithEtcd)
+  const sshAddresses = entries.map((entry) =>
+    memberSshAddress(entry, addressesWithEtcd, new Map([...addressesById, ...about.places])),
+  )
+  await reachHosts(sshAddresses, about, hosts)
+  const members = await Promise.all(
+    entries.map((entry, index) => surveyMember(entry, sshAddresses[index] ?? '', hosts)),
+  )
+  const memberEtcds = new Set(members.flatMap(({ etcd }) => etcd ?? []))
+  const allEtcds = [...hosts.values()].flatMap(({ etcds }) => etcds)
+  // `answers()` queries a process with etcdctl, and returns the results by topic, such as `status` or `auth`.
+  const answers = await Promise.all(
+    allEtcds.filter(({ etcd }) => memberEtcds.has(etcd)).map(({ answers }) => answers()),
+  )
   return {
     clusterId: list.clusterId,
     members,
     isPresumed,
     isAuthOn: answers.some((each) => each.has('auth')),
     hasPassword: about.auth !== undefined,
-    users: await usersOf(members, hosts, about),
+    users: await fetchUsers(members, hosts, about),
     v2Keys: (answers[0]?.get('v2') ?? '').split(' ').filter((key) => key !== ''),
-    besides: found.flatMap(({ etcd }) =>
-      [...own].some((each) => isSameProcess(each, etcd)) || etcd.isEmbedded === true ? [] : [etcd],
+    besides: allEtcds.flatMap(({ etcd }) =>
+      [...memberEtcds].some((each) => isSameProcess(each, etcd)) || etcd.isEmbedded === true ? [] : [etcd],
     ),
   }
 }
 
-/** Returns the addresses that the user has given, by the IDs of the members there. SSH may not reach their peer URLs. */
-async function givenPlaces(
-  hosts: ReadonlyMap<string, Reached>,
+/**
+ * Maps member IDs to the addresses at which the user has named their hosts. These are preferred for SSH, which may not
+ * reach the address in a peer URL.
+ */
+async function readAddressesById(
+  hosts: ReadonlyMap<string, ContactedHost>,
   addresses: readonly string[],
 ): Promise<Map<string, string>> {
-  const places = new Map<string, string>()
+  const addressesById = new Map<string, string>()
   for (const address of addresses)
     for (const { etcd, answers } of hosts.get(address)?.etcds ?? []) {
       if (etcd.isEmbedded === true) continue
       const id = etcd.ids?.memberId ?? parseEndpointStatus((await answers()).get('status') ?? '')?.memberId
-      if (id !== undefined && !places.has(id)) places.set(id, address)
+      if (id !== undefined && !addressesById.has(id)) addressesById.set(id, address)
     }
-  return places
+  return addressesById
 }
 
 /** One host may have been reached at two addresses. */
-function isSameProcess(one: FoundEtcd, other: FoundEtcd): boolean {
+function isSameProcess(one: UnmanagedEtcd, other: UnmanagedEtcd): boolean {
   return one.pid === other.pid && one.dataDir === other.dataDir && one.ids?.memberId === other.ids?.memberId
 }
 
 /** Reads etcd's users and roles through the first member that has accepted our login. */
-async function usersOf(
+async function fetchUsers(
   members: readonly SurveyedMember[],
-  hosts: ReadonlyMap<string, Reached>,
-  { signal, emit }: Surveying,
-): Promise<FoundAuth | undefined> {
+  hosts: ReadonlyMap<string, ContactedHost>,
+  { signal, emit }: ClusterSurveyContext,
+): Promise<CurrentAuth | undefined> {
   const { etcd, address = '' } = members.find(({ wantsUser, trouble }) => wantsUser === true && !trouble) ?? {}
   const connection = hosts.get(address)?.connection
   if (etcd === undefined || connection?.kind !== 'connected') return undefined
-  return readAuth(connection.host, foundAccess(etcd), signal).catch((error: unknown) => {
+  return readAuth(connection.host, unmanagedAccessArgs(etcd), signal).catch((error: unknown) => {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     emit({ type: 'warning', host: address, message: `${error.message}: ${error.answered}` })
     return undefined
   })
 }
 
-/** One of the given hosts is enough: the others may be dead members. */
-function seedsOn(hosts: ReadonlyMap<string, Reached>, port: number | undefined): Askable[] {
+/**
+ * Picks one etcd on each host that the user has given, from which to find the cluster. If any host runs an etcd, the
+ * hosts without one are skipped, as they may be dead members.
+ */
+function seedsOn(hosts: ReadonlyMap<string, ContactedHost>, port: number | undefined): QueryableEtcd[] {
   const isAnyRunning = [...hosts.values()].some(({ etcds }) => etcds.length > 0)
   return [...hosts].flatMap(([address, { connection, etcds, error }]) => {
     if (isAnyRunning && etcds.length === 0) return []
     if (connection.kind !== 'connected') throw connection.error
     if (error !== undefined) throw error
-    return [chosen(etcds, port, address)]
+    return [chooseEtcd(etcds, port, address)]
   })
 }
 
@@ -150,82 +166,93 @@ function seedsOn(hosts: ReadonlyMap<string, Reached>, port: number | undefined):
  * members named in `initial-cluster`.
  */
 async function listMembers(
-  hosts: Map<string, Reached>,
-  [first, ...others]: readonly Askable[],
-  about: Surveying,
+  hosts: Map<string, ContactedHost>,
+  [first, ...others]: readonly QueryableEtcd[],
+  about: ClusterSurveyContext,
 ): Promise<{ list: MemberList; isPresumed: boolean }> {
   if (first === undefined) throw usageError('give the address of a host where a member of the cluster runs')
-  const listOf = async ({ answers }: Askable) => parseMemberList((await answers()).get('members') ?? '')
-  const own = await listOf(first)
-  if (own !== undefined) return { list: own, isPresumed: false }
-  const known = [first, ...others].flatMap(({ etcd }) => initialMembers(etcd))
+  const fetchMemberList = async ({ answers }: QueryableEtcd) => parseMemberList((await answers()).get('members') ?? '')
+  const firstList = await fetchMemberList(first)
+  if (firstList !== undefined) return { list: firstList, isPresumed: false }
+  const initialEntries = [first, ...others].flatMap(({ etcd }) => initialMembers(etcd))
   await reachHosts(
-    known.map((entry) => addressOf(entry, [...hosts.keys()], about.places)),
+    initialEntries.map((entry) => memberSshAddress(entry, [...hosts.keys()], about.places)),
     about,
     hosts,
   )
-  const all = [...hosts.values()].flatMap(({ etcds }) => etcds).filter(({ etcd }) => isSameCluster(first.etcd, etcd))
-  const reported = (await Promise.all(all.map(listOf))).find((list) => list !== undefined)
+  const sameCluster = [...hosts.values()]
+    .flatMap(({ etcds }) => etcds)
+    .filter(({ etcd }) => isSameEtcdCluster(first.etcd, etcd))
+  const reported = (await Promise.all(sameCluster.map(fetchMemberList))).find((list) => list !== undefined)
   // One host may have been reached at two addresses.
-  const once = new Map(all.map(({ etcd }) => [etcd.ids?.memberId ?? etcd.settings['name'], etcd]))
-  return { list: reported ?? presumedMembers([...once.values()]), isPresumed: reported === undefined }
+  const distinct = new Map(sameCluster.map(({ etcd }) => [etcd.ids?.memberId ?? etcd.settings['name'], etcd]))
+  return { list: reported ?? presumedMembers([...distinct.values()]), isPresumed: reported === undefined }
 }
 
-/** Without `--port`, the cluster on the usual port, else the only one. */
-function chosen(all: readonly Askable[], port: number | undefined, address: string): Askable {
-  // The ports of a program that only contains etcd are unknown.
-  const own = all.filter(({ etcd }) => etcd.isEmbedded !== true)
-  const etcds = own.length > 0 ? own : all
-  const [only] = etcds
-  if (only === undefined)
+/** Chooses among the etcd processes of a host. Without `--port`, takes the one on port 2379, or else the first. */
+function chooseEtcd(all: readonly QueryableEtcd[], port: number | undefined, address: string): QueryableEtcd {
+  // Prefer a standalone etcd: the ports of one that is embedded in another program are unknown.
+  const standalone = all.filter(({ etcd }) => etcd.isEmbedded !== true)
+  const etcds = standalone.length > 0 ? standalone : all
+  const [first] = etcds
+  if (first === undefined)
     throw usageError(`no etcd runs on ${address}`, 'give the address of a host where a member of the cluster runs now')
-  const found = etcds.find(({ etcd }) => listensAt(etcd, port ?? 2379)) ?? (port === undefined ? only : undefined)
-  if (found === undefined) throw usageError(`--port ${port}: no etcd on ${address} listens there`)
-  checkKind(found.etcd, address)
-  return found
+  const selected = etcds.find(({ etcd }) => listensAt(etcd, port ?? 2379)) ?? (port === undefined ? first : undefined)
+  if (selected === undefined) throw usageError(`--port ${port}: no etcd on ${address} listens there`)
+  checkKind(selected.etcd, address)
+  return selected
 }
 
-export function clientPortOf({ settings }: Pick<FoundEtcd, 'settings'>): number {
-  return placeIn((settings['listen-client-urls'] ?? '').split(',')[0] ?? '')?.port ?? 2379
+export function clientPortOf({ settings }: Pick<UnmanagedEtcd, 'settings'>): number {
+  return socketAddressIn((settings['listen-client-urls'] ?? '').split(',')[0] ?? '')?.port ?? 2379
 }
 
-function listensAt(etcd: FoundEtcd, port: number): boolean {
+function listensAt(etcd: UnmanagedEtcd, port: number): boolean {
   return (etcd.settings['listen-client-urls'] ?? 'http://localhost:2379')
     .split(',')
-    .some((url) => placeIn(url)?.port === port)
+    .some((url) => socketAddressIn(url)?.port === port)
 }
 
-/** A loopback address means the host that has reported it, never the controller. */
-export function addressOf(entry: MemberEntry, given: readonly string[], places: ReadonlyMap<string, string>): string {
-  const place = places.get(entry.name) ?? places.get(entry.id)
-  if (place !== undefined) return place
-  const [url = ''] = entry.peerUrls
-  const { address = '' } = placeIn(url) ?? {}
-  const isLocal = isLoopbackHost(address) || isWildcard(address) || url.startsWith('unix')
-  return isLocal ? (given[0] ?? address) : canonicalAddress(address)
-}
-
-async function memberAt(
+/**
+ * Returns the SSH address of a member. A loopback peer address means the host that has reported it, never the
+ * controller.
+ */
+export function memberSshAddress(
   entry: MemberEntry,
-  presumed: string,
-  hosts: ReadonlyMap<string, Reached>,
+  givenAddresses: readonly string[],
+  sshAddresses: ReadonlyMap<string, string>,
+): string {
+  const sshAddress = sshAddresses.get(entry.name) ?? sshAddresses.get(entry.id)
+  if (sshAddress !== undefined) return sshAddress
+  const [url = ''] = entry.peerUrls
+  const { address = '' } = socketAddressIn(url) ?? {}
+  const isLocal = isLoopbackHost(address) || isWildcard(address) || url.startsWith('unix')
+  return isLocal ? (givenAddresses[0] ?? address) : canonicalAddress(address)
+}
+
+/** Finds the process of a member from etcd's member list, and reads its status. */
+async function surveyMember(
+  entry: MemberEntry,
+  expectedAddress: string,
+  hosts: ReadonlyMap<string, ContactedHost>,
 ): Promise<SurveyedMember> {
-  const isThis = ({ etcd }: Askable): boolean => etcd.ids?.memberId === entry.id
-  // Search all connected hosts, because SSH may reach the member's host only at an address that the user has given.
+  const hasMemberId = ({ etcd }: QueryableEtcd): boolean => etcd.ids?.memberId === entry.id
+  // Search the expected host first, then all others, because SSH may reach the member's host only at an address that
+  // the user has given. The IDs of a process come from its write-ahead log.
   const [address, reached] = [...hosts]
-    .filter(([each]) => each === presumed)
+    .filter(([each]) => each === expectedAddress)
     .concat([...hosts])
-    .find(([, { etcds }]) => etcds.some(isThis)) ?? [presumed, hosts.get(presumed)]
-  const nothing = { entry, address, etcd: undefined, status: undefined }
-  if (reached?.connection.kind !== 'connected') return { ...nothing, error: reached?.connection.error }
+    .find(([, { etcds }]) => etcds.some(hasMemberId)) ?? [expectedAddress, hosts.get(expectedAddress)]
+  const unread = { entry, address, etcd: undefined, status: undefined }
+  if (reached?.connection.kind !== 'connected') return { ...unread, error: reached?.connection.error }
   for (const each of reached.etcds) {
     const { etcd } = each
-    if (etcd.isEmbedded === true || (etcd.ids !== undefined && !isThis(each))) continue
+    if (etcd.isEmbedded === true || (etcd.ids !== undefined && !hasMemberId(each))) continue
     const answers = await each.answers()
     const status = parseEndpointStatus(answers.get('status') ?? '')
     // Fall back to the member's name: with authentication, some releases report their status only after a login.
     const hasName = (status === undefined || entry.id === '') && (etcd.settings['name'] ?? 'default') === entry.name
-    if (isThis(each) || status?.memberId === entry.id || hasName)
+    if (hasMemberId(each) || status?.memberId === entry.id || hasName)
       return {
         entry,
         address,
@@ -234,13 +261,14 @@ async function memberAt(
         error: undefined,
         trouble: answers.get('trouble'),
         wantsUser: answers.has('auth'),
+        // `answers` is keyed by the first word of each line, but `loginIn` parses the whole line that begins with `#@`.
         login: loginIn(`#@ ${answers.get('#@')}`),
       }
   }
   const why = reached.etcds.length === 0 ? 'no etcd runs there' : 'the etcd there is another member, or does not answer'
   const tried = `look for the member at ${address}`
   return {
-    ...nothing,
+    ...unread,
     isAbsent: reached.error === undefined,
     error: reached.error ?? new DeployError({ host: entry.name || entry.id, message: why, tried }),
   }

@@ -14,14 +14,15 @@ export interface AccessChange {
 }
 
 interface Takeback {
-  /** The CAs that get a new one beside them. */
+  /** The CAs whose keys are lost. The members will trust a new CA in addition. */
   lost: readonly Certificate[]
-  /** Revoked serial numbers without proof. */
+  /** Revoked serial numbers that neither a CA's signature nor a majority of hosts confirms. */
   unconfirmed: readonly string[]
   /** The hosts that were read, if they are a minority. */
   survivors?: readonly string[] | undefined
 }
 
+/** Lists how a takeback, which rebuilds the lost `pki/` from the hosts, changes who may connect to the cluster. */
 export function accessChanges(store: PkiStore | undefined, { lost, unconfirmed, survivors }: Takeback): AccessChange[] {
   const names = lost.map(({ subject }) => JSON.stringify(subject)).join(' and ')
   const newCa = {
@@ -45,7 +46,7 @@ export function accessChanges(store: PkiStore | undefined, { lost, unconfirmed, 
   ]
 }
 
-/** `--yes` is not consent. */
+/** Shows the changes, and throws unless the user agrees at the prompt or with their own flag. `--yes` is not enough. */
 export async function askForAccessChanges(
   { ask, emit }: Pick<Session, 'ask' | 'emit'>,
   changes: readonly AccessChange[],

@@ -8,19 +8,20 @@ import { warningOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import { isHealthy, memberList } from '#observe/members.ts'
+import { revocationListOn } from '#observe/revocation-list.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { readTakenBack } from '#observe/taken-back.ts'
 import { leafKinds } from '#pki/authorities.ts'
 import { matchesKey, signedBy, type Certificate } from '#pki/certificate.ts'
 import type { LeafKind } from '#pki/leaf.ts'
+import { hostAdminName } from '#pki/own-client.ts'
 import { reservedPeerName } from '#pki/peer-name.ts'
 import { crlSignedBy } from '#pki/revocation/crl.ts'
-import type { Formed, PeerNameStage, Revocation } from '#pki/state.ts'
+import type { RecordedBootstrap, PeerNameStage, Revocation } from '#pki/state.ts'
 import type { TrustedCas } from '#pki/takeback/generations.ts'
 import type { HeldLeaf, HostsPki } from '#pki/takeback/rebuild.ts'
-import { listOn } from '#preflight/certificates/crl-match.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 import { refuseUnknownCas } from './known-cas.ts'
 import { byFrequency, ofMajority } from './majority.ts'
 import { otherCas, trustedGenerations } from './trusted-cas.ts'
@@ -28,7 +29,8 @@ import { otherCas, trustedGenerations } from './trusted-cas.ts'
 /** The private keys of each host, by their paths. */
 export type HostKeys = ReadonlyMap<NodeName, ReadonlyMap<string, Secret | undefined>>
 
-export interface Found {
+/** The result of a takeback, which rebuilds the controller's lost directory `pki/` from the files on the hosts. */
+export interface PkiOnHosts {
   pki: HostsPki
   /** The members whose certificates are in `pki`. */
   members: ReadonlySet<NodeName>
@@ -37,57 +39,92 @@ export interface Found {
   warnings: Problem[]
 }
 
-/** Returns the cluster that a majority of the hosts has recorded. */
-export function formedOnHosts(cluster: Cluster, observed: ObservedState): Formed {
+/**
+ * Returns the cluster's ID and token on which a majority agrees. Each host records them at the bootstrap, in `formed`.
+ */
+export function bootstrapOnHosts(cluster: Cluster, observed: ObservedState): RecordedBootstrap {
   const records = reachedHosts(observed).flatMap(([, { formed }]) => (formed?.cluster === cluster.name ? [formed] : []))
-  const formed = ofMajority(records, sizeOf(cluster, observed), ({ clusterId, token }) => `${clusterId} ${token}`)
-  if (formed === undefined || formed.clusterId === '') throw noMajority(cluster, observed, 'the ID of the cluster')
-  return { clusterId: formed.clusterId, token: formed.token, formedAt: formed.formedAt || new Date().toISOString() }
+  const bootstrap = ofMajority(
+    records,
+    votingHostCount(cluster, observed),
+    ({ clusterId, token }) => `${clusterId} ${token}`,
+  )
+  if (bootstrap === undefined || bootstrap.clusterId === '')
+    throw noMajority(cluster, observed, 'the ID of the cluster')
+  return {
+    clusterId: bootstrap.clusterId,
+    token: bootstrap.token,
+    formedAt: bootstrap.formedAt || new Date().toISOString(),
+  }
 }
 
 /**
- * Puts together what the hosts have of `pki/`. No single host is trusted: a CA counts if a majority has it, a
- * certificate if such a CA has signed it, and a revocation with either proof. `known`: the CAs that need no host.
+ * Collects the contents of the lost `pki/` from the hosts. No single host is trusted: a CA counts if a majority has it,
+ * a certificate if such a CA has signed it, and a revocation if a majority has it or a CA has signed it. `vouchedCas`
+ * are the CAs that the user has named, or that an old copy of `pki/` has.
  */
-export async function hostsPkiOf(
+export async function assembleHostsPki(
   cluster: Cluster,
   observed: ObservedState,
   keys: HostKeys,
-  known: readonly Certificate[],
-): Promise<Found> {
-  const size = sizeOf(cluster, observed)
-  const formed = formedOnHosts(cluster, observed)
+  vouchedCas: readonly Certificate[],
+): Promise<PkiOnHosts> {
+  const hostCount = votingHostCount(cluster, observed)
+  const bootstrap = bootstrapOnHosts(cluster, observed)
   const hosts = reachedHosts(observed)
-  const ons = hosts.map(([, on]) => on)
-  const generations = trustedGenerations(cluster, ons, size)
+  const hostStates = hosts.map(([, hostState]) => hostState)
+  // A generation is one set of CAs for servers, peers and clients. During a CA rotation, the hosts trust two.
+  const generations = trustedGenerations(cluster, hostStates, hostCount)
   const survivors = lastSurvivors(cluster, observed)
-  if (survivors !== undefined) refuseUnknownCas(cluster, survivors, generations, known)
-  const held = hosts.flatMap(([host, on]) =>
-    on.formed?.clusterId === formed.clusterId ? leavesOn(cluster, host, on, keys.get(host), generations) : [],
+  // A compromised host could pretend that the quorum is lost, to bring in its own CA. So if only a minority survives,
+  // its CAs must be vouched for.
+  if (survivors !== undefined) refuseUnknownCas(cluster, survivors, generations, vouchedCas)
+  const validLeaves = hosts.flatMap(([host, hostState]) =>
+    hostState.formed?.clusterId === bootstrap.clusterId
+      ? leavesOn(cluster, host, hostState, keys.get(host), generations)
+      : [],
   )
-  const signed = (cas: TrustedCas): number => held.filter((leaf) => signedBy(leaf.certificate, cas[leaf.kind])).length
-  const [present] = generations.toSorted((one, other) => signed(other) - signed(one))
+  const signedCount = (cas: TrustedCas): number =>
+    validLeaves.filter((leaf) => signedBy(leaf.certificate, cas[leaf.kind])).length
+  // The present generation is the one that has signed the most certificates.
+  const [present] = generations.toSorted((one, other) => signedCount(other) - signedCount(one))
   if (present === undefined) throw noMajority(cluster, observed, 'a CA')
-  const leaves = byFrequency(held, ({ kind, name }) => `${kind} ${name}`).flatMap(mostCommon)
-  const has = (name: string, kind: LeafKind): boolean => leaves.some((leaf) => leaf.name === name && leaf.kind === kind)
-  if (!has(adminName, 'client')) throw noMajority(cluster, observed, 'the certificate of etcdctl')
+  const memberLeaves = validLeaves.filter(({ kind }) => kind !== 'client')
+  const leaves = [
+    ...byFrequency(memberLeaves, ({ kind, name }) => `${kind} ${name}`).flatMap(mostCommon),
+    ...adminLeaves(validLeaves.filter(({ kind }) => kind === 'client')),
+  ]
+  const hasLeaf = (name: string, kind: LeafKind): boolean =>
+    leaves.some((leaf) => leaf.name === name && leaf.kind === kind)
+  if (!hasLeaf(adminName, 'client')) throw noMajority(cluster, observed, 'the certificate of etcdctl')
   const members = new Set(
-    hosts.flatMap(([host, on]) => {
+    hosts.flatMap(([host, hostState]) => {
       const name = memberLeafName(cluster, host)
-      return on.formed?.clusterId === formed.clusterId && has(name, 'server') && has(name, 'peer') ? [host] : []
+      return hostState.formed?.clusterId === bootstrap.clusterId && hasLeaf(name, 'server') && hasLeaf(name, 'peer')
+        ? [host]
+        : []
     }),
   )
-  if (members.size < quorumOf(size)) throw noMajority(cluster, observed, 'the certificates of the members')
-  const signers = [...generations.map(({ client }) => client), ...known]
-  const { revoked, unconfirmed, warnings } = await revocationsOn(cluster, observed, signers, leaves)
-  const takenBack = ons.flatMap((on) => readTakenBack(cluster, on)?.at ?? [])
+  if (members.size < quorumOf(hostCount)) throw noMajority(cluster, observed, 'the certificates of the members')
+  const crlSigners = [...generations.map(({ client }) => client), ...vouchedCas]
+  const { revoked, unconfirmed, warnings } = await revocationsOn(cluster, observed, crlSigners, leaves)
+  // The times at which `pki/` was rebuilt from these hosts before.
+  const takenBack = hostStates.flatMap((hostState) => readTakenBack(cluster, hostState)?.at ?? [])
   return {
-    pki: { generations, present, leaves, revoked, peerName: peerNameOf(cluster, ons, leaves), formed, takenBack },
+    pki: {
+      generations,
+      present,
+      leaves,
+      revoked,
+      peerName: peerNameOf(cluster, hostStates, leaves),
+      formed: bootstrap,
+      takenBack,
+    },
     members,
     unconfirmed,
     warnings: [
-      ...hosts.flatMap(([host, on]) =>
-        otherCas(cluster, on, generations).map(({ fingerprint }) =>
+      ...hosts.flatMap(([host, hostState]) =>
+        otherCas(cluster, hostState, generations).map(({ fingerprint }) =>
           warningOn(host, {
             message: `this host trusts a CA that most hosts lack, which is left out: SHA-256 ${fingerprint}`,
             next: 'unless a CA rotation was interrupted, find out who has changed the host',
@@ -100,26 +137,26 @@ export async function hostsPkiOf(
 }
 
 /**
- * The number of hosts of which a majority must agree. An inventory that lacks members must not make a few hosts one.
- * But a recovery has only the survivors.
+ * The number of hosts of which a majority must agree. Uses etcd's member count if it is higher, so that an incomplete
+ * inventory cannot turn a few hosts into a majority. After a loss of quorum, only the surviving hosts count.
  */
-function sizeOf(cluster: Cluster, observed: ObservedState): number {
+function votingHostCount(cluster: Cluster, observed: ObservedState): number {
   const survivors = lastSurvivors(cluster, observed)
   return survivors?.length ?? Math.max(cluster.nodes.length, memberList(observed)?.length ?? 0)
 }
 
 /** Returns the hosts that still have the cluster, if they are no majority and have no quorum. */
 export function lastSurvivors(cluster: Cluster, observed: ObservedState): NodeName[] | undefined {
-  const hosts = reachedHosts(observed).filter(([, on]) => on.formed !== undefined)
+  const hosts = reachedHosts(observed).filter(([, hostState]) => hostState.formed !== undefined)
   const isMajority = hosts.length >= quorumOf(Math.max(cluster.nodes.length, memberList(observed)?.length ?? 0))
-  return isMajority || hosts.some(([, on]) => isHealthy(on)) ? undefined : hosts.map(([host]) => host)
+  return isMajority || hosts.some(([, hostState]) => isHealthy(hostState)) ? undefined : hosts.map(([host]) => host)
 }
 
 function noMajority(cluster: Cluster, observed: ObservedState, what: string): DeployError {
-  const size = sizeOf(cluster, observed)
+  const hostCount = votingHostCount(cluster, observed)
   return refusedError({
     code: 'hosts-disagree',
-    message: `the cluster cannot be taken back, as fewer than ${quorumOf(size)} of ${size} hosts agree on ${what}`,
+    message: `the cluster cannot be taken back, as fewer than ${quorumOf(hostCount)} of ${hostCount} hosts agree on ${what}`,
     tried: 'compare the files of the hosts',
     answered: `read: ${
       reachedHosts(observed)
@@ -130,23 +167,30 @@ function noMajority(cluster: Cluster, observed: ObservedState, what: string): De
   })
 }
 
+/** Returns the certificates of a host that a trusted CA has signed and whose keys are there. */
 function leavesOn(
   cluster: Cluster,
   host: NodeName,
-  on: ReachedHost,
+  hostState: ReachedHost,
   keys: ReadonlyMap<string, Secret | undefined> | undefined,
   generations: readonly TrustedCas[],
 ): HeldLeaf[] {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const paths = {
-    server: [at.serverCert, at.serverKey],
-    peer: [at.peerCert, at.peerKey],
-    client: [at.adminCert, at.adminKey],
+    server: [layout.serverCert, layout.serverKey],
+    peer: [layout.peerCert, layout.peerKey],
+    client: [layout.adminCert, layout.adminKey],
   } as const
   return leafKinds.flatMap((kind) => {
-    const [[certificate], key] = [certificatesIn(on, paths[kind][0]), keys?.get(paths[kind][1])]
+    const [certificate] = certificatesInHostFile(hostState, paths[kind][0])
+    const key = keys?.get(paths[kind][1])
     if (certificate === undefined || key === undefined) return []
-    const leaf = { name: kind === 'client' ? adminName : memberLeafName(cluster, host), kind, certificate, key }
+    const leaf = {
+      name: kind === 'client' ? hostAdminName(host) : memberLeafName(cluster, host),
+      kind,
+      certificate,
+      key,
+    }
     return generations.some((cas) => signedBy(certificate, cas[kind])) && hasKey(leaf) ? [leaf] : []
   })
 }
@@ -160,45 +204,61 @@ function hasKey({ certificate, key }: HeldLeaf): boolean {
 }
 
 /**
- * Chooses the certificate that all hosts get under one name. They differ only if a renewal was interrupted, so those
- * with other names than most are not meant for all.
+ * Returns the client certificates for etcdctl. The controller's own is lost, so it uses one of the hosts' until it can
+ * issue another. If each host has a certificate of its own, those with the same subject are kept too.
+ */
+function adminLeaves(hostLeaves: readonly HeldLeaf[]): HeldLeaf[] {
+  const [chosen] = mostCommon(hostLeaves)
+  if (chosen === undefined) return []
+  const { serial, subject } = chosen.certificate
+  const isShared = hostLeaves.filter(({ certificate }) => certificate.serial === serial).length > 1
+  const withSameSubject = isShared ? [] : hostLeaves.filter(({ certificate }) => certificate.subject === subject)
+  return [{ ...chosen, name: adminName }, ...withSameSubject]
+}
+
+/**
+ * Chooses the most frequent among the copies of one certificate, which differ only after an interrupted renewal. Only
+ * copies whose subject and SANs most hosts agree on count. Returns an empty list if there are none.
  */
 function mostCommon(copies: readonly HeldLeaf[]): HeldLeaf[] {
   const namesOf = ({ certificate: { subject, dnsNames, ipAddresses } }: HeldLeaf): string =>
     JSON.stringify([subject, dnsNames, ipAddresses])
-  const [alike = []] = byFrequency(copies, namesOf)
-  const newestFirst = alike.toSorted((a, b) => b.certificate.notBefore.getTime() - a.certificate.notBefore.getTime())
-  const [same = []] = byFrequency(newestFirst, ({ certificate }) => certificate.fingerprint)
-  return alike.length > copies.length / 2 ? same.slice(0, 1) : []
+  const [withUsualNames = []] = byFrequency(copies, namesOf)
+  const newestFirst = withUsualNames.toSorted(
+    (a, b) => b.certificate.notBefore.getTime() - a.certificate.notBefore.getTime(),
+  )
+  const [identical = []] = byFrequency(newestFirst, ({ certificate }) => certificate.fingerprint)
+  return withUsualNames.length > copies.length / 2 ? identical.slice(0, 1) : []
 }
 
 /**
- * A revocation cannot be undone, so without a signature, the majority decides. If too few hosts were read for that, the
- * revocation stays, unless it would stop a member.
+ * Merges the revocation lists of the hosts. A revocation cannot be undone, so it is `proven` only by a CA's signature
+ * or a majority. Without either, it is `denied` if a majority lacks it or a member uses the certificate. Otherwise too
+ * few hosts were read to decide, and it stays as `unconfirmed`.
  */
 async function revocationsOn(
   cluster: Cluster,
   observed: ObservedState,
-  signers: readonly Certificate[],
+  crlSigners: readonly Certificate[],
   leaves: readonly HeldLeaf[],
-): Promise<Pick<Found, 'unconfirmed' | 'warnings'> & { revoked: Revocation[] }> {
-  const read = reachedHosts(observed).flatMap(([host, on]) => {
-    const crl = listOn(on, layoutOf(cluster).clientCrl)
+): Promise<Pick<PkiOnHosts, 'unconfirmed' | 'warnings'> & { revoked: Revocation[] }> {
+  const read = reachedHosts(observed).flatMap(([host, hostState]) => {
+    const crl = revocationListOn(hostState, layoutOf(cluster).clientCrl)
     return crl === undefined ? [] : [{ host, ...crl }]
   })
   const lists = await Promise.all(
     read.map(async ({ host, der, revoked }) => ({
       host,
       revoked: revoked.filter(({ serial }) => /^[\dA-F]{1,64}$/.test(serial)),
-      isSigned: (await Promise.all(signers.map((ca) => crlSignedBy(der, ca).catch(() => false)))).includes(true),
+      isSigned: (await Promise.all(crlSigners.map((ca) => crlSignedBy(der, ca).catch(() => false)))).includes(true),
     })),
   )
-  const quorum = quorumOf(sizeOf(cluster, observed))
+  const quorum = quorumOf(votingHostCount(cluster, observed))
   const verdictOf = ({ serial }: Revocation): 'proven' | 'denied' | 'unconfirmed' => {
     const holders = lists.filter(({ revoked }) => revoked.some((each) => each.serial === serial))
     if (holders.length >= quorum || holders.some(({ isSigned }) => isSigned)) return 'proven'
-    const isOwn = leaves.some(({ certificate }) => certificate.serial === serial)
-    return isOwn || lists.length - holders.length >= quorum ? 'denied' : 'unconfirmed'
+    const isInUse = leaves.some(({ certificate }) => certificate.serial === serial)
+    return isInUse || lists.length - holders.length >= quorum ? 'denied' : 'unconfirmed'
   }
   const all = lists.flatMap(({ revoked }) => revoked)
   return {
@@ -218,17 +278,22 @@ async function revocationsOn(
   }
 }
 
-/** One host is enough to keep the peer port closed, if the members have the name that it admits. */
+/**
+ * etcd-deploy reserves a common name for peer certificates. Returns `issued` if certificates have it, and `required` if
+ * the peer port also admits only that name. One host that requires it is enough, if most peer certificates have it.
+ */
 function peerNameOf(
   cluster: Cluster,
   hosts: readonly ReachedHost[],
   leaves: readonly HeldLeaf[],
 ): PeerNameStage | undefined {
   const reserved = reservedPeerName(cluster.name)
-  const named = leaves.filter(({ kind }) => kind === 'peer').map(({ certificate }) => certificate.name.cn === reserved)
+  const hasReservedName = leaves
+    .filter(({ kind }) => kind === 'peer')
+    .map(({ certificate }) => certificate.name.cn === reserved)
   const isRequired = hosts.some(
     ({ files }) => envValues(files.get(layoutOf(cluster).env)?.text ?? '')['ETCD_PEER_CERT_ALLOWED_CN'] === reserved,
   )
-  if (!named.includes(true)) return undefined
-  return isRequired && named.filter(Boolean).length > named.length / 2 ? 'required' : 'issued'
+  if (!hasReservedName.includes(true)) return undefined
+  return isRequired && hasReservedName.filter(Boolean).length > hasReservedName.length / 2 ? 'required' : 'issued'
 }

@@ -6,13 +6,19 @@ import { isSignerOf } from '#pki/signer/issuing-ca.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { TrustedCas } from '#pki/takeback/generations.ts'
 
-/** The CAs that the controller knows without any host. A CA that a rotation has ended may be stolen, so it is left out. */
+/**
+ * The CAs that the controller knows without any host. A CA that a rotation has retired may be stolen, so it is left
+ * out.
+ */
 export function knownCas(store: PkiStore | undefined, named: readonly Certificate[]): Certificate[] {
   const stored = store?.authorities.filter(({ generation }) => generation >= Math.min(...store.trusted)) ?? []
   return [...named, ...stored.map(({ certificate }) => certificate)]
 }
 
-/** A host can pretend that the quorum is lost, so the word of a minority brings in no CA. */
+/**
+ * Refuses CAs that only a minority of hosts reports and the controller does not know. A compromised host could pretend
+ * that the quorum is lost, to bring in its own CA.
+ */
 export function refuseUnknownCas(
   { pki }: Cluster,
   survivors: readonly NodeName[],
@@ -21,7 +27,7 @@ export function refuseUnknownCas(
 ): void {
   const unknown = generations
     .flatMap((cas) => Object.values(cas))
-    .filter((ca) => !isSignerOf(pki.signer, ca) && !known.some((own) => isSameCa(own, ca)))
+    .filter((ca) => !isSignerOf(pki.signer, ca) && !known.some((knownCa) => isSameCa(knownCa, ca)))
   if (unknown.length === 0) return
   const lines = unknown.map(({ subject, fingerprint }) => `${JSON.stringify(subject)}, SHA-256 ${fingerprint}`)
   throw refusedError({

@@ -4,17 +4,21 @@ import { layoutOf } from '#deployed/layout.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import { rotationName } from '#features/certificates/api.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isSameCa, type Certificate } from '#pki/certificate.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { TrustedCas } from '#pki/takeback/generations.ts'
 import type { HostsPki } from '#pki/takeback/rebuild.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 
-/** A takeback changes `pki/`, which must not happen to that of another cluster. A restore changes the ID, but no CA. */
+/**
+ * Refuses to change a `pki/` that belongs to another cluster. A different cluster ID is accepted if the CA is known,
+ * because a restore changes the ID but not the CA.
+ */
 export function refuseOtherPki(store: PkiStore | undefined, clusterId: string, trusted: readonly TrustedCas[]): void {
   if (store === undefined) return
+  // `formed` is the cluster that this `pki/` serves now, and `closed` has those that it has served before.
   const { formed, closed } = store.records
   const isUnused = formed === undefined && closed.length === 0
   const isRestored =
@@ -30,9 +34,14 @@ export function refuseOtherPki(store: PkiStore | undefined, clusterId: string, t
   })
 }
 
-/** The hosts decide, as `tls enable` may have just begun. Throws if the inventory denies their certificates. */
+/**
+ * Whether the hosts have certificates. The inventory cannot tell, as `tls enable` may have just begun. Throws if they
+ * have some although the inventory turns TLS off.
+ */
 export function usesTls(cluster: Cluster, observed: ObservedState): boolean {
-  const hasCas = reachedHosts(observed).some(([, on]) => certificatesIn(on, layoutOf(cluster).peerCa).length > 0)
+  const hasCas = reachedHosts(observed).some(
+    ([, hostState]) => certificatesInHostFile(hostState, layoutOf(cluster).peerCa).length > 0,
+  )
   if (!hasCas || cluster.tls.mode !== 'off') return hasCas
   throw refusedError({
     message: "the hosts have certificates, but the inventory sets tls.mode to 'off'",
@@ -40,7 +49,11 @@ export function usesTls(cluster: Cluster, observed: ObservedState): boolean {
   })
 }
 
-/** Only a signer signs server certificates apart from those of clients. The members' settings depend on it. */
+/**
+ * If server and client certificates have different CAs, the cluster used `tls.signer`. Refuses an inventory that lacks
+ * this signer, because the members' settings depend on it. `present` has the CAs in use, and `lost` those with which
+ * the controller cannot sign.
+ */
 export function refuseMissingSigner({ present }: HostsPki, lost: readonly Certificate[]): void {
   if (isSameCa(present.server, present.client) || !lost.some((ca) => isSameCa(ca, present.server))) return
   throw refusedError({
@@ -49,7 +62,11 @@ export function refuseMissingSigner({ present }: HostsPki, lost: readonly Certif
   })
 }
 
-/** The repair needs `pki/`, so that is rebuilt even if the hosts cannot be changed now. */
+/**
+ * A takeback rebuilds the lost `pki/` from the hosts, and then updates the hosts. Returns why the second part cannot
+ * run now. `pki/` is rebuilt anyway, because the repair of the cluster needs it. `other` is another unfinished
+ * operation.
+ */
 export function obstacleToChanges(
   cluster: Cluster,
   observed: ObservedState,
@@ -62,10 +79,10 @@ export function obstacleToChanges(
   })
   if (other !== undefined && other.name !== rotationName)
     return because(`${other.name} is unfinished`, `finish it: ${finishCommand(other)}`)
-  const ends = [...Object.values(present), ...leaves.map(({ certificate }) => certificate)].map(
+  const expiries = [...Object.values(present), ...leaves.map(({ certificate }) => certificate)].map(
     ({ notAfter }) => notAfter,
   )
-  if (ends.some((end) => end <= new Date()))
+  if (expiries.some((expiry) => expiry <= new Date()))
     return because('certificates have expired', `renew them: ${suggest`rotate-certs`}`)
   return hasQuorum(cluster, observed)
     ? undefined

@@ -9,17 +9,19 @@ import type { PkiStore } from '#pki/store.ts'
 import type { HostsPki } from '#pki/takeback/rebuild.ts'
 import type { Session } from '#session/session.ts'
 import { readKeyFiles } from '../key-files.ts'
-import { formedOnHosts, type HostKeys } from './hosts-pki.ts'
+import { bootstrapOnHosts, type HostKeys } from './hosts-pki.ts'
 import { refuseOtherPki } from './obstacles.ts'
 
-/** What `pki/` is rebuilt from. */
+/** What the controller's lost directory `pki/` is rebuilt from. */
 export interface Sources {
   observed: ObservedState
+  /** The private keys that were read on the hosts. */
   keys: HostKeys
+  /** The CAs whose keys the user has named. */
   given: readonly KeyPair[]
 }
 
-export async function readKeys(session: Session, observed: ObservedState): Promise<HostKeys> {
+export async function readKeysOnHosts(session: Session, observed: ObservedState): Promise<HostKeys> {
   const { serverKey, peerKey, adminKey, tokenKey } = layoutOf(session.cluster)
   const paths = [serverKey, peerKey, adminKey, tokenKey]
   const read = reachedHosts(observed).map(async ([host]) => {
@@ -29,6 +31,10 @@ export async function readKeys(session: Session, observed: ObservedState): Promi
   return new Map(await Promise.all(read))
 }
 
+/**
+ * Writes `pki/` from what the hosts have. `addsCa` creates a new CA, for a cluster whose CA key is lost. `at` is the
+ * time of the rebuild, which the hosts record too.
+ */
 export async function rebuild(
   session: Session,
   hosts: HostsPki,
@@ -36,18 +42,19 @@ export async function rebuild(
 ): Promise<void> {
   const { cluster, state, emit } = session
   const { key, subject, caYears: years, leafDays } = cluster.tls
-  const own = { key, subject, years, notBefore: issueTimes(sources.observed, Date.now(), leafDays).notBefore }
+  const newCaOptions = { key, subject, years, notBefore: issueTimes(sources.observed, Date.now(), leafDays).notBefore }
   const times = crlTimes(cluster, new Date())
   const clients = Object.keys(cluster.tls.clients)
-  await state.rebuildPki({ hosts, given: sources.given, clients, own, addsCa, at, crlTimes: times })
+  await state.rebuildPki({ hosts, given: sources.given, clients, newCa: newCaOptions, addsCa, at, crlTimes: times })
   const store = await rebuiltStore(session)
-  await takeKeyOfTokens(session, store, sources)
+  await restoreTokenKey(session, store, sources)
   if (store.canSignCrl) await store.renewCrl(times)
   emit({
     type: 'note',
     message: `${store.folder} has the certificates and revocations of the hosts`,
     stateChanged: true,
   })
+  // These are clients that the lost `pki/` may have revoked.
   if (store.withheld.length > 0)
     emit({
       type: 'warning',
@@ -56,12 +63,13 @@ export async function rebuild(
     })
 }
 
-async function takeKeyOfTokens(
+/** Copies the key with which the members sign login tokens from the hosts to `pki/`. */
+async function restoreTokenKey(
   { cluster, emit }: Session,
   store: PkiStore,
   { observed, keys }: Sources,
 ): Promise<void> {
-  const held = [...keys.values()].flatMap((own) => own.get(layoutOf(cluster).tokenKey) ?? [])
+  const held = [...keys.values()].flatMap((hostKeys) => hostKeys.get(layoutOf(cluster).tokenKey) ?? [])
   if (await takeTokenKey(cluster, store, observed, held)) return
   const message = 'the members have different keys for login tokens, so pki/ has a new one'
   emit({ type: 'warning', message, next: [`install it: ${suggest`up`}`] })
@@ -73,14 +81,21 @@ export async function rebuiltStore({ state }: Session): Promise<PkiStore> {
   return store
 }
 
-/** Without TLS, no host has to change, and no other copy of `pki/` can do harm. */
-export async function takeBackPlain(session: Session, before: PkiStore | undefined, sources: Sources): Promise<void> {
+/**
+ * Rebuilds `pki/` for a cluster without TLS, where it needs only the cluster's identity and the key for login tokens.
+ * No host has to change, and no other copy of `pki/` can do harm. `before` is an existing `pki/`, if there is one.
+ */
+export async function takeBackWithoutTls(
+  session: Session,
+  before: PkiStore | undefined,
+  sources: Sources,
+): Promise<void> {
   const { cluster, state, emit } = session
-  const formed = formedOnHosts(cluster, sources.observed)
-  refuseOtherPki(before, formed.clusterId, [])
+  const bootstrap = bootstrapOnHosts(cluster, sources.observed)
+  refuseOtherPki(before, bootstrap.clusterId, [])
   const store = before ?? (await state.createPki(cluster.tls, new Date()))
-  await store.records.rememberFormed({ ...formed, formedAt: new Date(formed.formedAt) })
-  await takeKeyOfTokens(session, store, sources)
+  await store.records.rememberFormed({ ...bootstrap, formedAt: new Date(bootstrap.formedAt) })
+  await restoreTokenKey(session, store, sources)
   const message = `this controller is in charge now; to compare the inventory with the hosts: ${suggest`plan`}`
   emit({ type: 'note', message, stateChanged: true })
 }

@@ -1,23 +1,27 @@
 import { layoutOf } from '#deployed/layout.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import type { ReachedHost } from '#observe/state.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { TrustedCas } from '#pki/takeback/generations.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 
 /**
- * Returns the generations of CAs that a majority of `size` hosts trusts, the oldest first. A bundle names each CA once,
- * so a CA that signs in two generations makes its bundle shorter than the others.
+ * Returns the generations of CAs that a majority of `hostCount` hosts trusts, the oldest first. A generation is one CA
+ * each for servers, peers and clients; there are two during a CA rotation. A bundle names each CA once, so a CA that
+ * signs in two generations makes its bundle shorter than the others.
  */
-export function trustedGenerations(cluster: Cluster, hosts: readonly ReachedHost[], size: number): TrustedCas[] {
-  const at = layoutOf(cluster)
+export function trustedGenerations(cluster: Cluster, hosts: readonly ReachedHost[], hostCount: number): TrustedCas[] {
+  const layout = layoutOf(cluster)
   const agreedIn = (path: string): Certificate[] =>
     agreed(
-      hosts.map((on) => certificatesIn(on, path)),
-      size,
+      hosts.map((hostState) => certificatesInHostFile(hostState, path)),
+      hostCount,
     )
-  const [servers, peers, admitted] = [agreedIn(at.adminCa), agreedIn(at.peerCa), agreedIn(at.clientCa)]
+  // etcdctl's CA file has the CAs of the server certificates.
+  const servers = agreedIn(layout.adminCa)
+  const peers = agreedIn(layout.peerCa)
+  const admitted = agreedIn(layout.clientCa)
   // If a signer signs only server certificates, the client port also admits a separate CA of the peers.
   const admitsPeers =
     servers.some((ca) => !has(admitted, ca)) && peers.every((ca) => has(admitted, ca)) && admitted.length > peers.length
@@ -29,27 +33,32 @@ export function trustedGenerations(cluster: Cluster, hosts: readonly ReachedHost
 }
 
 /** The CAs that a host trusts beyond these generations. */
-export function otherCas(cluster: Cluster, on: ReachedHost, generations: readonly TrustedCas[]): Certificate[] {
+export function otherCas(cluster: Cluster, hostState: ReachedHost, generations: readonly TrustedCas[]): Certificate[] {
   const { adminCa, peerCa, clientCa } = layoutOf(cluster)
   const trusted = generations.flatMap((cas) => Object.values(cas))
-  return distinct([adminCa, peerCa, clientCa].flatMap((path) => certificatesIn(on, path))).filter(
+  return distinct([adminCa, peerCa, clientCa].flatMap((path) => certificatesInHostFile(hostState, path))).filter(
     (ca) => !has(trusted, ca),
   )
 }
 
-/** The order tells to which CA a rotation leads, so one host must not decide it either. */
-function agreed(bundles: readonly Certificate[][], size: number): Certificate[] {
+/**
+ * Returns the CAs that a majority of hosts trusts, sorted by their average position in the bundles. The order shows the
+ * target CA of a rotation, so a single host must not decide it.
+ */
+function agreed(bundles: readonly Certificate[][], hostCount: number): Certificate[] {
   const holders = (ca: Certificate): Certificate[][] => bundles.filter((bundle) => has(bundle, ca))
-  const cas = distinct(bundles.flat()).filter((ca) => holders(ca).length >= quorumOf(size))
-  const placeOf = (ca: Certificate): number => {
-    const places = holders(ca).map((bundle) =>
+  const cas = distinct(bundles.flat()).filter((ca) => holders(ca).length >= quorumOf(hostCount))
+  const averagePosition = (ca: Certificate): number => {
+    const positions = holders(ca).map((bundle) =>
       distinct(bundle)
         .filter((each) => has(cas, each))
         .findIndex(({ fingerprint }) => fingerprint === ca.fingerprint),
     )
-    return places.reduce((sum, place) => sum + place, 0) / places.length
+    return positions.reduce((sum, position) => sum + position, 0) / positions.length
   }
-  return cas.toSorted((a, b) => placeOf(a) - placeOf(b) || a.notBefore.getTime() - b.notBefore.getTime())
+  return cas.toSorted(
+    (a, b) => averagePosition(a) - averagePosition(b) || a.notBefore.getTime() - b.notBefore.getTime(),
+  )
 }
 
 function has(cas: readonly Certificate[], { fingerprint }: Certificate): boolean {

@@ -1,5 +1,5 @@
 import type { AuthStore, Permission } from '#etcd/snapshot/auth-store.ts'
-import { unread } from './hashes.ts'
+import { unreadHash } from './hashes.ts'
 
 /** Describes what `to` has instead of `from`. Empty if every client may do the same with both. */
 export function changeLines(from: AuthStore, to: AuthStore): string[] {
@@ -7,7 +7,7 @@ export function changeLines(from: AuthStore, to: AuthStore): string[] {
     'users that are added': onlyIn(to.users, from.users),
     'users that are left out': onlyIn(from.users, to.users),
     'users that get other roles': differing(from.users, to.users, (a, b) => isSame(a.roles, b.roles)),
-    'passwords that do not come back': differing(from.users, to.users, (a, b) => [a.hash, unread].includes(b.hash)),
+    'passwords that do not come back': differing(from.users, to.users, (a, b) => [a.hash, unreadHash].includes(b.hash)),
     'roles that are added': onlyIn(to.roles, from.roles),
     'roles that are left out': onlyIn(from.roles, to.roles),
     'roles that get other permissions': differing(from.roles, to.roles, (a, b) => isSame(a.map(idOf), b.map(idOf))),

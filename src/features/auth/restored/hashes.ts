@@ -1,29 +1,32 @@
 import type { Secret } from '#base/secret.ts'
 import type { AuthStore } from '#etcd/snapshot/auth-store.ts'
-import type { FoundAuth } from '../users/read.ts'
+import type { CurrentAuth } from '../users/read.ts'
 
 /**
  * A placeholder for a hash that etcd's API does not return. Real hashes are read as Latin-1, which lacks this
  * character.
  */
-export const unread = '…'
+export const unreadHash = '…'
 
-export function withUnreadHashes({ isOn, revision = 0, users, roles }: FoundAuth): AuthStore {
+export function withUnreadHashes({ isOn, revision = 0, users, roles }: CurrentAuth): AuthStore {
   return {
     isOn,
     revision,
     roles,
-    users: new Map([...users].map(([name, own]) => [name, { roles: own, hash: unread }])),
+    users: new Map([...users].map(([name, storedUser]) => [name, { roles: storedUser, hash: unreadHash }])),
   }
 }
 
 /** Hashes a password as etcd does by default. */
-export async function bcryptOf(password: Secret): Promise<string> {
+export async function bcryptHash(password: Secret): Promise<string> {
   return (await import('bcryptjs')).hash(password.reveal(), 10)
 }
 
-/** A hash may come from a host, and one with a cost above 15 could take days. */
+/**
+ * Whether the password fits the hash. A hash may come from a host, so a cost above 15, which could take days, never
+ * fits. The placeholder `unreadHash` fits any password.
+ */
 export async function matches(password: Secret, hash: string): Promise<boolean> {
-  if (!/^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z\d]{53}$/.test(hash)) return hash === unread
+  if (!/^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z\d]{53}$/.test(hash)) return hash === unreadHash
   return (await import('bcryptjs')).compare(password.reveal(), hash)
 }

@@ -1,4 +1,4 @@
-import type { Comparison } from '../users/compare.ts'
+import type { AuthComparison } from '../users/compare.ts'
 
 export interface AuthDrift {
   /** What `up` would change in etcd. */
@@ -7,8 +7,8 @@ export interface AuthDrift {
   notChecked: { what: string; why: string }[]
 }
 
-export function driftOf({ found, differences, unusable }: Comparison): AuthDrift {
-  const absent = unusable.filter(({ user }) => !found.users.has(user))
+export function driftOf({ currentAuth, differences, unusable }: AuthComparison): AuthDrift {
+  const absent = unusable.filter(({ user }) => !currentAuth.users.has(user))
   return {
     differences: [
       ...differences.filter(({ kind }) => kind !== 'password-check').map(({ what, why }) => ({ what, why })),

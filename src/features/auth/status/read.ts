@@ -4,12 +4,18 @@ import type { ObserveContext } from '#observe/hosts.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { secretReader } from '#session/secrets.ts'
-import { compare, nothingFound, previewReader, type Comparison } from '../users/compare.ts'
-import { memberForAuth, readAuthOn, type FoundAuth } from '../users/read.ts'
+import { invalidatedLogins } from '../logins/invalidated.ts'
+import { readFailedLogins, type LoginReading } from '../logins/read.ts'
+import { compare, emptyAuth, previewReader, type AuthComparison } from '../users/compare.ts'
+import { memberForAuth, readAuthOn, type CurrentAuth } from '../users/read.ts'
 
-/** The comparison, or the reason why there is none. */
-export type AuthReading = Comparison | { why: string }
+/**
+ * The comparison of etcd's users with the inventory, or the reason why there is none. `logins` has the recent failed
+ * logins, and `ended` the time at which a command has changed each user's password or deleted the user.
+ */
+export type AuthReading = (AuthComparison & { logins: LoginReading; ended: Map<string, number> }) | { why: string }
 
+/** Reads etcd's users, roles and failed logins for `status`, through a healthy member. */
 export async function readForStatus(
   context: ObserveContext,
   auth: Auth,
@@ -22,7 +28,7 @@ export async function readForStatus(
   const recent = readings.get(file)
   if (recent !== undefined && performance.now() < recent.untilMs) return recent.reading
   const reading = await read(context, node, auth, store)
-  if ('found' in reading) readings.set(file, { reading, untilMs: performance.now() + keptMs })
+  if ('currentAuth' in reading) readings.set(file, { reading, untilMs: performance.now() + cacheMs })
   return reading
 }
 
@@ -30,12 +36,13 @@ export async function readForStatus(
 export function compareWithoutAsking(
   cluster: Cluster,
   auth: Auth,
-  found: FoundAuth,
+  currentAuth: CurrentAuth,
   store: PkiStore | undefined,
-): Promise<Comparison> {
-  return compare(auth, found, store, previewReader(cluster, silentReader()))
+): Promise<AuthComparison> {
+  return compare(auth, currentAuth, store, previewReader(cluster, silentReader()))
 }
 
+/** Returns a reader of secrets that fails instead of prompting. */
 export function silentReader(): RevealSecret {
   const secret = (): Promise<never> => Promise.reject(refusedError({ message: 'only plan and up ask for it' }))
   return secretReader({ secret })
@@ -47,13 +54,13 @@ export async function replacedPasswords(
   store: PkiStore | undefined,
 ): Promise<{ user: string; error: DeployError }[]> {
   if (cluster.auth === undefined) return []
-  const { unusable } = await compareWithoutAsking(cluster, cluster.auth, nothingFound, store)
+  const { unusable } = await compareWithoutAsking(cluster, cluster.auth, emptyAuth, store)
   return unusable.filter(({ error }) => error.code === 'password-replaced')
 }
 
-/** A reading takes a raft entry per user and role, which is too much for each refresh of `--watch`. */
+/** Caches the readings. Each costs a raft entry per user and role, which is too much for every refresh of `--watch`. */
 const readings = new Map<string, { reading: AuthReading; untilMs: number }>()
-const keptMs = 30_000
+const cacheMs = 30_000
 
 async function read(
   context: ObserveContext,
@@ -62,7 +69,12 @@ async function read(
   store: PkiStore | undefined,
 ): Promise<AuthReading> {
   try {
-    return await compareWithoutAsking(context.cluster, auth, await readAuthOn(context, node), store)
+    const [currentAuth, logins] = await Promise.all([readAuthOn(context, node), readFailedLogins(context)])
+    return {
+      ...(await compareWithoutAsking(context.cluster, auth, currentAuth, store)),
+      logins,
+      ended: invalidatedLogins(store),
+    }
   } catch (error) {
     if (context.signal.aborted || !(error instanceof DeployError)) throw error
     return { why: error.answered ?? error.message }

@@ -1,5 +1,6 @@
 import type { StatusSection } from '#session/status-section.ts'
 import { countText } from '#ui/units.ts'
+import { failingLogins, failingLoginWarning } from '../logins/failing.ts'
 import { driftOf, type AuthDrift } from './drift.ts'
 import type { AuthReading } from './read.ts'
 import { driftLines } from './text.ts'
@@ -30,9 +31,17 @@ export const authSection: StatusSection<Json, AuthReading | undefined> = {
         warnings: mixedTokenWarnings(facts),
       }
     }
-    const { isOn, users } = reading.found
-    const warnings = authWarnings(facts, reading.found)
-    return { json: { auth: { enabled: isOn, users: users.size, ...driftOf(reading) } }, warnings }
+    const { isOn, users } = reading.currentAuth
+    const { logins, ended } = reading
+    const failing = isOn ? failingLogins(facts.cluster, { users, ended }, logins) : []
+    const warnings = [...failing.map(failingLoginWarning), ...authWarnings(facts, reading.currentAuth)]
+    const drift = driftOf(reading)
+    if (isOn && logins.unread.length > 0)
+      drift.notChecked.push({
+        what: 'failed logins',
+        why: `the log of ${logins.unread.join(', ')} is unknown, or omits warnings`,
+      })
+    return { json: { auth: { enabled: isOn, users: users.size, ...drift } }, warnings }
   },
   needsAttention: ({ auth }) => auth !== undefined && (auth.enabled === null || auth.differences.length > 0),
   lines: ({ auth }, colors) => (auth === undefined ? [] : driftLines(auth, colors)),

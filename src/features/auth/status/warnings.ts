@@ -1,19 +1,17 @@
 import { suggest } from '#base/suggest.ts'
-import { layoutOf } from '#deployed/layout.ts'
-import { logsInByCertificate } from '#deployed/login/layout.ts'
+import { advisoriesOf } from '#etcd/releases/advisories.ts'
 import { atLeast, compareVersions } from '#etcd/releases/versions.ts'
 import { reachedHosts } from '#observe/state.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
-import { advisoriesOf } from '#preflight/releases/advisories.ts'
 import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
+import { memberUserProblems } from '../member-users.ts'
 import { guessableTokens, tokenKinds } from '../tokens/kinds.ts'
 import { hasPatroniUser, oldPatroniCaveat } from '../tokens/old-patroni.ts'
-import type { FoundAuth } from '../users/read.ts'
+import type { CurrentAuth } from '../users/read.ts'
 
-export function authWarnings(facts: StatusFacts, { isOn, users }: FoundAuth): StatusWarning[] {
-  return isOn
-    ? [...bypassWarnings(facts), ...memberLoginWarnings(facts, users), ...tokenWarnings(facts)]
-    : [offWarning()]
+/** Returns the warnings of `status` about authentication, for an inventory that has `auth`. */
+export function authWarnings(facts: StatusFacts, { isOn, users }: CurrentAuth): StatusWarning[] {
+  const ofMembers = memberUserWarnings(facts, users)
+  return isOn ? [...bypassWarnings(facts), ...ofMembers, ...tokenWarnings(facts)] : [offWarning(), ...ofMembers]
 }
 
 function offWarning(): StatusWarning {
@@ -26,6 +24,7 @@ function offWarning(): StatusWarning {
   }
 }
 
+/** Warns of running releases of etcd with a known vulnerability that lets users get around their roles. */
 function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
   const running = new Set(reachedHosts(observed).flatMap(([, { etcd }]) => etcd?.status?.version ?? []))
   return [...running].flatMap((version) => {
@@ -45,24 +44,17 @@ function bypassWarnings({ observed }: StatusFacts): StatusWarning[] {
   })
 }
 
-/** At the JSON gateway, a request with no token and no Accept header acts as the user of the server certificate. */
-function memberLoginWarnings({ cluster, observed }: StatusFacts, users: FoundAuth['users']): StatusWarning[] {
-  if (!logsInByCertificate(cluster)) return []
-  return reachedHosts(observed).flatMap(([host, on]) => {
-    const cn = certificatesIn(on, on.process?.environment['ETCD_CLIENT_CERT_FILE'] ?? layoutOf(cluster).serverCert)[0]
-      ?.name.cn
-    if (cn === undefined || (users.get(cn) ?? []).length === 0) return []
-    return {
-      code: 'member-is-user',
-      host,
-      message: `every client can act as the user ${cn} at the JSON gateway, because the member's certificate has this common name`,
-      next: [`rename the user; or, if another tool has issued the certificate, replace it: ${suggest`rotate-certs`}`],
-      severity: 'attention',
-    }
+/** Warns of users that are named like a member's certificate, as any client can act as them at the JSON gateway. */
+function memberUserWarnings({ cluster, observed }: StatusFacts, users: CurrentAuth['users']): StatusWarning[] {
+  return memberUserProblems(cluster, observed, users.keys()).map(({ error: { code, host, message, next } }) => {
+    return { code, host, message, next: [...next], severity: 'attention' }
   })
 }
 
-/** The members also differ after `auth` was removed from the inventory, so this needs no reading of the users. */
+/**
+ * Warns if some members use signed login tokens (JWT), and others etcd's simple ones. That can also happen after `auth`
+ * was removed from the inventory, so it needs no reading of the users.
+ */
 export function mixedTokenWarnings({ observed }: StatusFacts): StatusWarning[] {
   const { signed, simple } = tokenKinds(observed)
   if (signed.length === 0 || simple.length === 0) return []
@@ -83,14 +75,14 @@ function tokenWarnings(facts: StatusFacts): StatusWarning[] {
   if (signed.length > 0) return mixedTokenWarnings(facts)
   const hasPasswords = Object.values(cluster.auth?.users ?? {}).some(({ password }) => password !== undefined)
   if (!hasPasswords || simple.length === 0 || !atLeast(cluster.version, '3.4')) return []
-  const isOwn = cluster.nodes.some(({ settings }) => settings['auth-token'] !== undefined)
+  const setsAuthToken = cluster.nodes.some(({ settings }) => settings['auth-token'] !== undefined)
   return [
     {
       code: 'simple-tokens',
       host: undefined,
       message: "logins with a password do not survive a restart of a member, because it uses etcd's simple tokens",
       next: [
-        `${isOwn ? 'remove auth-token from settings, then ' : ''}change to signed tokens: ${suggest`auth enable`}`,
+        `${setsAuthToken ? 'remove auth-token from settings, then ' : ''}change to signed tokens: ${suggest`auth enable`}`,
         ...(hasPatroniUser(cluster.auth) ? [`but check your Patroni first: ${oldPatroniCaveat}`] : []),
       ],
       severity: 'note',

@@ -10,13 +10,13 @@ import { turnOff } from '../users/differences.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
 
 /**
- * Clients may be locked out, so this command needs only one healthy member. It works without the passwords of users,
- * without the other hosts, and during an unfinished operation.
+ * Turns authentication off. As clients may be locked out meanwhile, it needs only one healthy member: it works without
+ * the users' passwords, without the other hosts, and during an unfinished operation.
  */
 export function authDisable(options: ChangeOptions): Promise<ExitCode> {
-  return withSession({ command: 'auth disable' }, options, async (given) => {
-    const { cluster, observed } = await observeMembers(given)
-    const session = { ...given, cluster }
+  return withSession({ command: 'auth disable' }, options, async (openedSession) => {
+    const { cluster, observed } = await observeMembers(openedSession)
+    const session = { ...openedSession, cluster }
     const { emit, ask } = session
     const node = needMemberForAuth(cluster, observed)
     if (!(await readAuthOn(session, node)).isOn) {

@@ -9,7 +9,7 @@ import {
   preparePeerIsolation,
   provePeerIsolation,
 } from '#features/certificates/api.ts'
-import { deliver, refuseUndeliverable, type DeliveryOptions } from '#features/delivery/api.ts'
+import { deliver, refuseUndeliverableIfNeeded, type DeliveryOptions } from '#features/delivery/api.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -19,19 +19,22 @@ import type { PkiStore } from '#pki/store.ts'
 import { watchClients } from '#session/clients/before.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
-import { proveThen } from '#session/prove-then.ts'
+import { checkThenAlways } from '#session/prove-then.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { warnOfMemberUsers } from '../member-users.ts'
 import { hasRestartsLeft, openMembers, restartWithKey } from '../members.ts'
 import { forgetNewCluster } from '../new-cluster.ts'
 import { noteAuthState } from '../note-state.ts'
 import { warnOfOldPatroni } from '../tokens/old-patroni.ts'
-import { keyOf, managesTokens } from '../tokens/token-key.ts'
+import { tokenKeyInPki, managesTokens } from '../tokens/token-key.ts'
 import { warnOfMixedTokens, warnOfOutdatedTokens } from '../tokens/warnings.ts'
 import { applyUsers } from '../users/apply.ts'
-import { askingReader, compare, refuseUnusable, type Comparison } from '../users/compare.ts'
-import { differencesOf } from '../users/differences.ts'
-import { isTyped, type Password, type Passwords } from '../users/passwords.ts'
+import { applyAndWatchClients } from '../users/clients.ts'
+import { askingReader, compare, refuseUnusable, type AuthComparison } from '../users/compare.ts'
+import { confirmAuthChanges } from '../users/consent.ts'
+import { authDifferences } from '../users/differences.ts'
+import { isPasswordPrompted, type Password, type Passwords } from '../users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from '../users/read.ts'
 import { clientsOf, undeclaredUsers, warnOfLockedOut } from './locked-out.ts'
 import { warnOfRefusedRequests } from './refused-requests.ts'
@@ -39,84 +42,110 @@ import { warnOfRefusedRequests } from './refused-requests.ts'
 type EnableOptions = ChangeOptions & DeliveryOptions
 
 /**
- * Prepares the members and the users, and turns authentication on last, in one request. Each part is computed from the
- * hosts and `pki/`, and every state in between is one in which all other commands work. So this needs no operation
- * record: the same command resumes it.
+ * Runs `auth enable`: prepares the members and the users, and turns authentication on last, in one request. If it is on
+ * already, only what is missing is done. Each part is computed from the hosts and `pki/`, and all other commands work
+ * in every state in between. So this needs no operation record: the same command resumes it.
  */
 export function authEnable(options: EnableOptions): Promise<ExitCode> {
-  return withSession({ command: 'auth enable' }, options, async (whole) => {
-    const members = await openMembers(whole)
-    const { session, observed, auth, store, token } = members
+  return withSession({ command: 'auth enable' }, options, async (fullSession) => {
+    // Compare etcd with the inventory, and refuse before anything changes.
+    const opened = await openMembers(fullSession)
+    const { session, observed, auth, store, token } = opened
     const { cluster, emit } = session
     await refuseEarly(session, observed, { recorded: await session.state.record.read() })
     const member = needMemberForAuth(cluster, observed)
-    const found = await readAuthOn(session, member)
-    const comparison = await compare(auth, found, store, askingReader(session))
+    const currentAuth = await readAuthOn(session, member)
+    const comparison = await compare(auth, currentAuth, store, askingReader(session))
     refuseUnusable(comparison.unusable)
     const peerProblems = checkPeerIsolation(cluster, store)
     refuse(session, peerProblems)
     refuseOtherAdmin(session, store)
-    await refuseUndeliverable(session, options)
+    await refuseUndeliverableIfNeeded(session, options)
 
-    const needsKey = managesTokens(cluster) && keyOf(cluster, store, token, observed) === undefined
-    const restarts = needsKey || isPeerIsolationDue(cluster, store) || (await hasRestartsLeft(members))
-    const passwords = found.isOn ? toBeTried(auth, comparison.passwords) : comparison.passwords
-    const allowed = differencesOf(auth, found, passwords).filter(({ kind }) => kind !== 'deletion')
-    const hasWork = !found.isOn || restarts || allowed.length > 0
+    // Work out what is left to do. The token key signs the login tokens (JWT) of all members.
+    const needsTokenKey = managesTokens(cluster) && tokenKeyInPki(cluster, store, token, observed) === undefined
+    const needsRestarts = needsTokenKey || isPeerIsolationDue(cluster, store) || (await hasRestartsLeft(opened))
+    const passwords = currentAuth.isOn ? passwordsToTest(auth, comparison.passwords) : comparison.passwords
+    const differences = authDifferences(auth, currentAuth, passwords).filter(({ kind }) => kind !== 'deletion')
+    const hasWork = !currentAuth.isOn || needsRestarts || differences.length > 0
+    // If controllers share their state, check its passphrase now. Then warn, and ask for consent.
     if (hasWork) await session.sharing?.provePassphrase()
-    if (managesTokens(cluster) && (needsKey || !found.isOn)) await warnOfOldPatroni(session, member.name, 'tokens')
-    else if (found.isOn) await warnOfOutdatedTokens(session, member, { observed, found }, comparison.differences)
-    if (!found.isOn) await confirmSwitch(session, auth, store, comparison, restarts)
+    if (managesTokens(cluster) && (needsTokenKey || !currentAuth.isOn))
+      await warnOfOldPatroni(session, member.name, 'tokens')
+    else if (currentAuth.isOn)
+      await warnOfOutdatedTokens(session, member, { observed, currentAuth }, comparison.differences)
+    // Warn of users that are named like a member's certificate, as any client can act as them at the JSON gateway.
+    const hasMemberUsers = warnOfMemberUsers(session, observed, currentAuth.users.keys())
+    const proposal = { auth, currentAuth, differences, node: member, observed }
+    const consent = currentAuth.isOn ? await confirmAuthChanges(session, proposal) : undefined
+    if (!currentAuth.isOn) await confirmSwitch(session, auth, store, comparison, needsRestarts)
     else if (managesTokens(cluster)) warnOfMixedTokens(session, observed)
-    if (restarts) await confirmRestarts(session, options, 'for authentication', observed)
+    if (needsRestarts) await confirmRestarts(session, options, 'for authentication', observed)
 
+    // etcd checks no roles at the peer port, so close it to clients. Then restart the members that need it.
     await preparePeerIsolation(session, options)
-    const after = await restartWithKey(members, options, needsKey ? 'new key' : 'same key')
-    // A client must have its certificate without a common name before the gateway asks for a login.
+    const afterRestarts = await restartWithKey(opened, options, needsTokenKey ? 'new key' : 'same key')
+    // With authentication on, the JSON gateway rejects certificates with a common name. So the clients get their new
+    // certificates first.
     await deliver(session, options, 'all', suggest`auth enable`)
-    const wishes = { auth, passwords, allowed, turnsOn: true, observed: after }
-    if (hasWork) await applyUsers(session, options, needMemberForAuth(cluster, after), wishes)
-    else await noteAuthState(store, { isOn: true })
+    const desiredUsers = {
+      auth,
+      passwords,
+      allowed: consent?.allowed ?? differences,
+      turnsOn: true,
+      observed: afterRestarts,
+    }
+    const applyAndTurnOn = (): Promise<void> =>
+      hasWork
+        ? applyUsers(session, options, needMemberForAuth(cluster, afterRestarts), desiredUsers)
+        : noteAuthState(store, { isOn: true })
+    // Change the users and turn authentication on. If that may lock clients out, watch them meanwhile.
+    const mayLockOut = consent !== undefined && (consent.endsLoginOf.length > 0 || consent.takesAccess)
+    if (!mayLockOut) await applyAndTurnOn()
+    const hasLockedOutClients = mayLockOut && (await applyAndWatchClients(session, consent, applyAndTurnOn))
     await forgetNewCluster(store)
+    // Verify the result. `checkThenAlways` also looks for refused clients if the verification fails.
     const prove = async (): Promise<void> => {
-      await proveLogins(session)
+      await verifyRootLogin(session)
       if (cluster.tls.mode !== 'off' && peerProblems.length === 0) await provePeerIsolation(session)
       emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
     }
-    const refusesClients = await proveThen(
+    const hasRefusedRequests = await checkThenAlways(
       session,
       prove,
-      async () => !found.isOn && warnOfRefusedRequests(session, store),
+      async () => !currentAuth.isOn && warnOfRefusedRequests(session),
     )
-    return refusesClients ? exitCode.differs : exitCode.done
+    // `differs` is the exit code 4: done, but something needs attention.
+    return hasRefusedRequests || hasLockedOutClients || hasMemberUsers ? exitCode.differs : exitCode.done
   })
 }
 
 /**
- * Chooses the passwords to test by a login, because no hash shows that a password was changed with etcdctl. Typed
- * passwords are left to `up`, which asks before it sets one.
+ * The hashes in `pki/` do not show that somebody has changed a password with etcdctl; only a login does. So relabel the
+ * unchanged passwords as `unrecorded`, which causes such a test. Relabel new passwords from a prompt as `same`, which
+ * skips them: they are left to `up`, which asks before it sets one.
  */
-function toBeTried(auth: Auth, passwords: Passwords): Passwords {
+function passwordsToTest(auth: Auth, passwords: Passwords): Passwords {
   return new Map(
     [...passwords].map(([user, password]): [string, Password] => {
       if (password.kind === 'same') return [user, { ...password, kind: 'unrecorded' }]
-      return [user, 'secret' in password && isTyped(auth, user) ? { ...password, kind: 'same' } : password]
+      return [user, 'secret' in password && isPasswordPrompted(auth, user) ? { ...password, kind: 'same' } : password]
     }),
   )
 }
 
-/** Lists all that is known about the clients, and asks. */
+/** Warns of the clients and users that the switch affects, and asks whether to turn authentication on. */
 async function confirmSwitch(
   session: Session,
   auth: Auth,
   store: PkiStore,
-  { found }: Comparison,
-  restarts: boolean,
+  { currentAuth }: AuthComparison,
+  needsRestarts: boolean,
 ): Promise<void> {
   const { cluster, emit, ask } = session
-  const others = undeclaredUsers(auth, found)
+  const others = undeclaredUsers(auth, currentAuth)
   const clients = clientsOf(cluster, store)
-  warnOfLockedOut(session, auth, clients, found)
+  warnOfLockedOut(session, auth, clients, currentAuth)
   for (const { name } of clients.filter(({ cn }) => cn === root && logsInByCertificate(cluster)))
     emit({
       type: 'warning',
@@ -132,11 +161,14 @@ async function confirmSwitch(
     what: 'etcd will demand a login',
     fix: ['give each client a user, and the password or the certificate of that user'],
   })
-  const question = `${restarts ? 'The members restart one at a time. Then' : 'Afterwards'} etcd refuses every client without a login. Turn authentication on?`
+  const question = `${needsRestarts ? 'The members restart one at a time. Then' : 'Afterwards'} etcd refuses every client without a login. Turn authentication on?`
   if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
 }
 
-/** The certificate of an adopted cluster may name a user that does not exist. */
+/**
+ * Refuses if the admin certificate does not log in as root. In an adopted cluster, it may name a user that does not
+ * exist.
+ */
 function refuseOtherAdmin({ cluster }: Session, store: PkiStore): void {
   const cn = store.leaf(adminName, 'client')?.certificate.name.cn
   if (!logsInByCertificate(cluster) || cn === root) return
@@ -146,7 +178,7 @@ function refuseOtherAdmin({ cluster }: Session, store: PkiStore): void {
   })
 }
 
-async function proveLogins(session: Session): Promise<void> {
+async function verifyRootLogin(session: Session): Promise<void> {
   const observed = await observeHosts(session)
   const failing = session.cluster.nodes.filter(({ name }) => !isHealthy(reached(observed, name)))
   if (failing.length === 0) return

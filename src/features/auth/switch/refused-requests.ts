@@ -1,38 +1,52 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-
 import { suggest } from '#base/suggest.ts'
+import { wait } from '#base/wait.ts'
 import { maxOwnRefusals, needsPassword } from '#deployed/login/layout.ts'
 import { wireCredentials } from '#desired/peer-port.ts'
 import type { RunEvent } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ClientConnection } from '#observe/clients/parse.ts'
 import { observeWires } from '#observe/network/tls-endpoints.ts'
-import type { PkiStore } from '#pki/store.ts'
-import { addressesHit } from '#session/clients/cut.ts'
+import { addressesHit } from '#session/clients/disruption.ts'
 import { clientsText } from '#session/clients/text.ts'
 import type { Session } from '#session/session.ts'
 
 /** Warns and returns true if etcd keeps refusing requests after `auth enable`. */
-export async function warnOfRefusedRequests(session: Session, store: PkiStore): Promise<boolean> {
-  if (!(await keepsRefusing(session, store))) return false
+export async function warnOfRefusedRequests(session: Session): Promise<boolean> {
+  // The client connections that this command has recorded before its changes.
   const connections = session.watched.flatMap(({ reading }) => reading.connections)
+  if (!(await keepsRefusing(session, connections.length > 0 ? 'also slow clients' : 'busy clients'))) return false
   session.emit(refusedWarning(session.cluster, connections, `to go back: ${suggest`auth disable`}`))
   return true
 }
 
-/** A client without a login keeps its connection, and etcd does not log its address, so only the metrics show it. */
-export async function keepsRefusing(session: Session, store: PkiStore): Promise<boolean> {
+/**
+ * Whether etcd keeps refusing requests, according to its metrics. Nothing else shows a client without a login: it keeps
+ * its connection, and etcd does not log its address. With `also slow clients`, this watches longer, to notice a client
+ * that sends a request only every few seconds.
+ */
+export async function keepsRefusing(session: Session, scope: 'busy clients' | 'also slow clients'): Promise<boolean> {
   const { cluster, signal } = session
+  // An earlier part of the command may have replaced the admin certificate.
+  const store = await session.state.openPki()
+  if (store === undefined) return false
   const count = async (): Promise<number> => {
-    const wires = [...(await observeWires(session, wireCredentials(cluster, store))).values()]
-    return wires.reduce(
+    const memberReadings = [...(await observeWires(session, wireCredentials(cluster, store))).values()]
+    return memberReadings.reduce(
       (sum, { metrics }) => sum + (metrics.kind === 'read' ? (metrics.metrics.refusedRequests ?? 0) : 0),
       0,
     )
   }
-  const pause = (): Promise<void> => sleep(1500, undefined, { signal }).catch(() => signal.throwIfAborted())
-  return keepsGrowing(count, pause, needsPassword(cluster) ? maxOwnRefusals : 0)
+  const growsEvery = (pauseMs: number): Promise<boolean> => {
+    const pause = (): Promise<void> => wait(pauseMs, signal)
+    // With a password, our own scripts try each call without a login first, so ignore that many refusals.
+    return keepsGrowing(count, pause, needsPassword(cluster) ? maxOwnRefusals : 0)
+  }
+  return (await growsEvery(busyPauseMs)) || (scope === 'also slow clients' && growsEvery(slowPauseMs))
 }
+
+const busyPauseMs = 1500
+/** Longer than a cycle of Patroni, which takes 10 s by default. */
+const slowPauseMs = 11_000
 
 /** True if the count grows after every pause, and by more than `ignored` in all. */
 export async function keepsGrowing(
@@ -45,9 +59,9 @@ export async function keepsGrowing(
   // A client with a password logs in after its first refused request, so one round is not enough.
   for (let round = 0; round < 3 || last - first <= ignored; round++) {
     await pause()
-    const now = await count()
-    if (now <= last) return false
-    last = now
+    const latestCount = await count()
+    if (latestCount <= last) return false
+    last = latestCount
   }
   return true
 }

@@ -12,9 +12,9 @@ import { cleanLine } from '#ui/text.ts'
 // of Patroni then keep their token: all their writes fail, and the next restart of a member demotes their primary.
 
 const { patroni } = clientPrograms
-const { renewsTokenSince: fixed = '', prefix = '' } = patroni
+const { renewsTokenSince: fixedVersion = '', prefix = '' } = patroni
 
-export const oldPatroniCaveat = `with signed tokens, Patroni before ${fixed} must be restarted after each change of users or roles`
+export const oldPatroniCaveat = `with signed tokens, Patroni before ${fixedVersion} must be restarted after each change of users or roles`
 
 export function hasPatroniUser(auth: Auth | undefined): boolean {
   return auth !== undefined && usersOfProgram(auth, patroni).some(([, { password }]) => password !== undefined)
@@ -22,9 +22,10 @@ export function hasPatroniUser(auth: Auth | undefined): boolean {
 
 /** Warns before the members get signed tokens, or before a change of users outdates these tokens. */
 export async function warnOfOldPatroni(session: Session, member: NodeName, before: 'tokens' | 'users'): Promise<void> {
-  const old = oldAmong(await readMemberKeys(session, member))
+  const old = oldPatroniMembers(await readMemberKeys(session, member))
+  // If no Patroni has stored its version, warn whenever the inventory has a user for Patroni.
   if (old === undefined ? !hasPatroniUser(session.cluster.auth) : old.length === 0) return
-  const who = `Patroni before ${fixed}${old === undefined ? '' : ` (${old.slice(0, 10).join(', ')})`}`
+  const who = `Patroni before ${fixedVersion}${old === undefined ? '' : ` (${old.slice(0, 10).join(', ')})`}`
   const when =
     before === 'tokens' ? 'with signed tokens, each change of users or roles' : 'this change of users or roles'
   const remedy =
@@ -35,23 +36,29 @@ export async function warnOfOldPatroni(session: Session, member: NodeName, befor
     type: 'warning',
     code: 'client-keeps-old-token',
     message: `${when} makes all writes of ${who} fail until its restart, which can demote its primary`,
-    next: [`upgrade Patroni to ${fixed} or later first`, remedy],
+    next: [`upgrade Patroni to ${fixedVersion} or later first`, remedy],
   })
 }
 
-/** Each member of Patroni stores its version in its key. Returns undefined if no key has a version. */
-export function oldAmong(members: readonly { key: Buffer; value: Buffer }[]): string[] | undefined {
+/**
+ * Names the members of Patroni that are too old. Each stores its version in its key. Returns undefined if no key has a
+ * version.
+ */
+export function oldPatroniMembers(members: readonly { key: Buffer; value: Buffer }[]): string[] | undefined {
   const known = members.flatMap(({ key, value }) => {
     const version = /"version": ?"(\d{1,3}\.\d{1,3}\.\d{1,3})"/.exec(value.toString())?.[1]
     return version === undefined ? [] : [{ name: cleanLine(key.toString(), 100), version }]
   })
   if (known.length === 0) return undefined
   return known
-    .filter(({ version }) => compareVersions(version, fixed) < 0)
+    .filter(({ version }) => compareVersions(version, fixedVersion) < 0)
     .map(({ name, version }) => `${name}: ${version}`)
 }
 
-/** A failure only makes the warning less precise. */
+/**
+ * Reads the keys that Patroni's members store in etcd. Returns none after a failure, which only makes the warning less
+ * precise.
+ */
 async function readMemberKeys(session: Session, member: NodeName): Promise<{ key: Buffer; value: Buffer }[]> {
   try {
     const kv = await openKv(session, member)

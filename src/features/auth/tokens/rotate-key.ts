@@ -8,13 +8,13 @@ import { managesTokens } from './token-key.ts'
 
 /** Replaces the key for login tokens. `up` finishes an interrupted run; repeating this command makes another key. */
 export function authRotateKey(options: ChangeOptions): Promise<ExitCode> {
-  return withSession({ command: 'auth rotate-key' }, options, async (whole) => {
-    if (!managesTokens(whole.cluster))
+  return withSession({ command: 'auth rotate-key' }, options, async (fullSession) => {
+    if (!managesTokens(fullSession.cluster))
       throw usageError(
         'etcd-deploy keeps no key for the login tokens of this cluster',
         'it does from etcd 3.4 on, if settings has no auth-token',
       )
-    const members = await openMembers(whole)
+    const members = await openMembers(fullSession)
     const { session, observed } = members
     await refuseEarly(session, observed, { recorded: await session.state.record.read() }).catch((error: unknown) => {
       // Ignore that the members have a key that pki/ lacks, because this command is the fix for that.

@@ -18,9 +18,9 @@ import { takeBackAdvice } from '#preflight/certificates/pki-match.ts'
 import { storedTokenKey } from '../stored.ts'
 
 /**
- * Returns the key with which all members sign the tokens of logins (JWT), and its settings. etcd's default tokens live
- * in the memory of each member, so a restart ends them. A new cluster gets a key at once, a running one only from
- * `auth enable`.
+ * Returns the key file and the settings with which all members sign login tokens (JWT). Such tokens survive a restart,
+ * unlike etcd's default ones, which live in a member's memory. A new cluster gets a key at once, an existing one only
+ * from the command `auth enable`. The key is kept in the local directory `pki/`, and is identified by a hash, its ID.
  */
 export async function tokenAdditions({
   cluster,
@@ -30,81 +30,96 @@ export async function tokenAdditions({
   mayWrite,
 }: Preparing): Promise<Additions | undefined> {
   if (!managesTokens(cluster)) return undefined
+  // `formed` means that the cluster is already bootstrapped. `formation.token` is its cluster token, not a login token.
   if (formation.kind === 'formed') refuseUnknownKey(cluster, store, observed)
-  const pem = keyOf(cluster, store, formation.token, formation.kind === 'formed' ? observed : undefined)
+  const pem = tokenKeyInPki(cluster, store, formation.token, formation.kind === 'formed' ? observed : undefined)
   if (pem !== undefined) return additionsOf(cluster, pem)
   if (formation.kind === 'formed') return undefined
+  // A preview must not write to `pki/`, so it uses a placeholder.
   if (!mayWrite || store === undefined) return additionsOf(cluster, 'key that up will make')
   return additionsOf(cluster, await makeTokenKey(cluster, store, formation.token, observed))
 }
 
-/** The tokens of 3.3 never expire. With `auth-token` in its settings, a cluster has keys of its own. */
+/**
+ * Whether etcd-deploy provides the key for login tokens. It does not in 3.3, whose signed tokens never expire, nor if
+ * the user sets `auth-token`.
+ */
 export function managesTokens({ version, nodes }: Cluster): boolean {
   return atLeast(version, '3.4') && nodes.every(({ settings }) => settings['auth-token'] === undefined)
 }
 
-/** Returns the key in `pki/`, unless it is that of an ended cluster. `token`: the cluster token. */
-export function keyOf(
+/**
+ * Returns the key in `pki/` if it was made for this cluster, or if a host uses it. Any other key is left over from a
+ * removed cluster.
+ */
+export function tokenKeyInPki(
   cluster: Cluster,
   store: PkiStore | undefined,
-  token: string,
+  clusterToken: string,
   observed: ObservedState | undefined,
 ): string | undefined {
   const stored = storedTokenKey.read(store)
   if (stored === undefined) return undefined
   const isInUse = observed !== undefined && idsOnHosts(cluster, observed).includes(idOf(stored.pem))
-  return stored.cluster === token || isInUse ? stored.pem : undefined
+  return stored.cluster === clusterToken || isInUse ? stored.pem : undefined
 }
 
-/** Stores a new key, which replaces all that `pki/` and the hosts have. */
+/** Stores a new key. The IDs of all keys that `pki/` and the hosts have so far are recorded as replaced (`earlier`). */
 export async function makeTokenKey(
   cluster: Cluster,
   store: PkiStore,
-  token: string,
+  clusterToken: string,
   observed: ObservedState,
 ): Promise<string> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   // etcd 3.4 reads no PKCS#8.
   const pem = privateKey.export({ type: 'sec1', format: 'pem' }).toString()
   const earlier = [...new Set([...knownIds(store), ...idsOnHosts(cluster, observed)])]
-  await storedTokenKey.write(store, { cluster: token, pem, earlier })
+  await storedTokenKey.write(store, { cluster: clusterToken, pem, earlier })
   return pem
 }
 
+/** Whether a host uses a key that `pki/` knows neither as the current one nor as a replaced one. */
 export function lacksTokenKey(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): boolean {
   const known = knownIds(store)
   return idsOnHosts(cluster, observed).some((id) => !known.includes(id))
 }
 
 /**
- * Stores the members' key in a `pki/` that lacks it. `held`: the key files of the hosts. If the members differ, one of
- * their keys may be forged or half replaced, so a new one is made, which `up` installs. Returns false in that case.
+ * Stores the members' key in a `pki/` that lacks it. `keysOnHosts` has the key files of the hosts. If the members
+ * differ, one of their keys may be forged or half replaced, so a new one is made, which `up` installs. Returns false in
+ * that case.
  */
 export async function takeTokenKey(
   cluster: Cluster,
   store: PkiStore,
   observed: ObservedState,
-  held: readonly Secret[],
+  keysOnHosts: readonly Secret[],
 ): Promise<boolean> {
   if (!lacksTokenKey(cluster, store, observed)) return true
-  const token = store.records.formed?.token ?? ''
-  const members = reachedHosts(observed).filter(([, on]) => on.formed !== undefined)
-  const ids = members.map((host) => idsOnHosts(cluster, { hosts: new Map([host]) }))
-  const isOfAll = (text: string): boolean => ids.every((own) => own.length > 0 && own.every((id) => id === idOf(text)))
-  const pem = held.map((key) => key.reveal()).find(isOfAll)
-  if (pem === undefined) await makeTokenKey(cluster, store, token, observed)
-  else await storedTokenKey.write(store, { cluster: token, pem, earlier: knownIds(store) })
+  const clusterToken = store.records.formed?.token ?? ''
+  // A host has `formed` if it has the marker of a bootstrapped cluster.
+  const members = reachedHosts(observed).filter(([, hostState]) => hostState.formed !== undefined)
+  const idsByMember = members.map((host) => idsOnHosts(cluster, { hosts: new Map([host]) }))
+  const isOnAllMembers = (text: string): boolean =>
+    idsByMember.every((hostKeyIds) => hostKeyIds.length > 0 && hostKeyIds.every((id) => id === idOf(text)))
+  const pem = keysOnHosts.map((key) => key.reveal()).find(isOnAllMembers)
+  if (pem === undefined) await makeTokenKey(cluster, store, clusterToken, observed)
+  else await storedTokenKey.write(store, { cluster: clusterToken, pem, earlier: knownIds(store) })
   return pem !== undefined
 }
 
-/** etcd reads the key only at its start. This variable names the key in use, and changing it requires a restart. */
+/**
+ * A variable in each member's environment, with the ID of its key. etcd reads the key only at its start, so this shows
+ * which key a process uses, and a new value makes `up` restart the member.
+ */
 const idVariable = 'DEPLOYED_TOKEN_KEY'
 
 function additionsOf(cluster: Cluster, pem: string): Additions {
   const path = layoutOf(cluster).tokenKey
   const { user: owner, group } = cluster.service
   const file = { path, mode: 0o600, owner, group, shows: 'secret' as const, content: bytesContent(Buffer.from(pem)) }
-  // Another spelling of the same time would restart all members.
+  // Normalise the duration, as another spelling of the same time would change the settings and restart all members.
   const ttl = goDuration(durationMs(cluster.auth?.tokenTtl ?? defaultTokenTtl) ?? NaN)
   return {
     keys: [{ what: 'key for login tokens', files: [file] }],
@@ -112,7 +127,10 @@ function additionsOf(cluster: Cluster, pem: string): Additions {
   }
 }
 
-/** An old copy of `pki/` would bring back a key that was replaced because it is lost. */
+/**
+ * Refuses if the members use a key that `pki/` lacks. An old copy of `pki/` would otherwise bring back a key that was
+ * replaced after a leak.
+ */
 function refuseUnknownKey(cluster: Cluster, store: PkiStore | undefined, observed: ObservedState): void {
   if (!lacksTokenKey(cluster, store, observed)) return
   throw refusedError({
@@ -132,6 +150,7 @@ function knownIds(store: PkiStore | undefined): string[] {
   return stored === undefined ? [] : [...stored.earlier, idOf(stored.pem)]
 }
 
+/** The IDs of the keys that the members run with, and of those in their settings files. */
 function idsOnHosts(cluster: Cluster, observed: ObservedState): string[] {
   return reachedHosts(observed).flatMap(([, { process, files }]) => {
     const written = envValues(files.get(layoutOf(cluster).env)?.text ?? '')

@@ -4,13 +4,17 @@ import { root } from '#inventory/auth-names.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import type { Difference } from '../users/differences.ts'
+import type { AuthDifference } from '../users/differences.ts'
 import { usersWithRoot } from '../users/passwords.ts'
-import type { FoundAuth } from '../users/read.ts'
+import type { CurrentAuth } from '../users/read.ts'
 import { guessableTokens, tokenKinds } from './kinds.ts'
 import { warnOfOldPatroni } from './old-patroni.ts'
 import { managesTokens } from './token-key.ts'
 
+/**
+ * Warns before the members change from etcd's simple login tokens to signed ones (JWT). They restart one at a time, and
+ * use both kinds meanwhile.
+ */
 export function warnOfMixedTokens({ cluster, emit }: Session, observed: ObservedState): void {
   const { simple } = tokenKinds(observed)
   if (simple.length === 0 || cluster.nodes.length === 1) return
@@ -24,17 +28,17 @@ export function warnOfMixedTokens({ cluster, emit }: Session, observed: Observed
 }
 
 /**
- * A token with the role root still works after the password has changed, because etcd checks the revision of a JWT only
- * for access to keys, not for administration.
+ * Warns that a new password does not end the logins of a user with the role root. etcd checks the revision of a JWT
+ * only for access to keys, not for administration.
  */
 export function warnOfOldTokens(
   { cluster, emit }: Session,
-  { observed, found }: { observed: ObservedState; found: FoundAuth },
-  changes: readonly Difference[],
+  { observed, currentAuth }: { observed: ObservedState; currentAuth: CurrentAuth },
+  changes: readonly AuthDifference[],
 ): void {
   const users = changes.flatMap((each) => {
     if (!('user' in each)) return []
-    return [...each.roles, ...(found.users.get(each.user) ?? [])].includes(root) ? [each.user] : []
+    return [...each.roles, ...(currentAuth.users.get(each.user) ?? [])].includes(root) ? [each.user] : []
   })
   if (users.length === 0 || tokenKinds(observed).signed.length === 0) return
   emit({
@@ -45,24 +49,27 @@ export function warnOfOldTokens(
   })
 }
 
-/** A password that is only tested changes nothing. */
+/** Warns that the changes outdate all signed tokens. Testing a password is no such change. */
 export async function warnOfOutdatedTokens(
   session: Session,
   member: Node,
-  { observed, found }: { observed: ObservedState; found: FoundAuth },
-  changes: readonly Difference[],
+  { observed, currentAuth }: { observed: ObservedState; currentAuth: CurrentAuth },
+  changes: readonly AuthDifference[],
 ): Promise<void> {
   if (tokenKinds(observed).signed.length === 0 || changes.every(({ kind }) => kind === 'password-check')) return
-  warnOfKeptTokens(session, found)
+  warnOfKeptTokens(session, currentAuth)
   await warnOfOldPatroni(session, member.name, 'users')
 }
 
-/** Any change of a user or role outdates all signed tokens, and not every library then logs in again. */
-export function warnOfKeptTokens({ cluster: { auth }, emit }: Session, found?: FoundAuth): void {
+/**
+ * Names the users whose clients may keep an outdated token. Any change of a user or role outdates all signed tokens,
+ * and not every library then logs in again.
+ */
+export function warnOfKeptTokens({ cluster: { auth }, emit }: Session, currentAuth?: CurrentAuth): void {
   const users = (auth === undefined ? [] : usersWithRoot(auth))
-    .filter(([name, { password }]) => password !== undefined && found?.users.has(name) !== false)
+    .filter(([name, { password }]) => password !== undefined && currentAuth?.users.has(name) !== false)
     .map(([name]) => name)
-    // Patroni stores its version, so it gets an exact warning, or none.
+    // Leave out Patroni, which stores its version and so gets an exact warning of its own.
     .filter((name) => programCalled(name)?.renewsTokenSince === undefined)
   if (users.length === 0) return
   emit({

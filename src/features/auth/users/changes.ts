@@ -9,7 +9,7 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import type { Script } from '#host/host.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
-import type { Difference, PasswordChange } from './differences.ts'
+import type { AuthDifference, PasswordChange } from './differences.ts'
 
 /**
  * Turns differences into changes that the host of one member sends to etcd. `isOn`: authentication is on before them.
@@ -18,9 +18,9 @@ import type { Difference, PasswordChange } from './differences.ts'
 export function changesOf(
   cluster: Cluster,
   node: Node,
-  differences: readonly Difference[],
+  differences: readonly AuthDifference[],
   { isOn }: { isOn: boolean },
-  onOtherPassword?: (difference: Difference) => void,
+  onOtherPassword?: (difference: AuthDifference) => void,
 ): Change<unknown>[] {
   const access = memberAccess(cluster, node)
   const host = node.name
@@ -52,6 +52,7 @@ export function changesOf(
 
 const request = shellFile(import.meta.url, './request.sh')
 const setPassword = shellFile(import.meta.url, './set-password.sh')
+/** The exit code of set-password.sh if root cannot log in with its new password. */
 const rootTakesNoPassword = 75
 
 /**
@@ -63,7 +64,7 @@ function passwordScript(cluster: Cluster, { kind, user, secret, roles }: Passwor
   const mode = kind === 'new-user' ? 'add' : change
   if (secret === undefined) return { text: setPassword, args: [mode, '', user, ...roles] }
   const path = `${layoutOf(cluster).lockDir}/new-password`
-  // The script contains the checksum of the file. Without the second line, that would be an unsalted hash of the
+  // Add a random second line. The script contains the file's checksum, which would otherwise be an unsalted hash of the
   // password.
   const content = bytesContent(Buffer.from(`${secret.reveal()}\n${randomBytes(16).toString('hex')}\n`))
   const file = { path, content, mode: 0o600, owner: 'root', group: 'root' }

@@ -3,14 +3,15 @@ import type { Auth, Cluster, RevealSecret } from '#inventory/model.ts'
 import { askForOldPassword } from '#login/old-password.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
-import { differencesOf, type Difference } from './differences.ts'
+import { authDifferences, type AuthDifference } from './differences.ts'
 import { comparePasswords, type PasswordReader, type Passwords } from './passwords.ts'
-import type { FoundAuth } from './read.ts'
+import type { CurrentAuth } from './read.ts'
 
-export interface Comparison {
-  found: FoundAuth
+/** The result of comparing the inventory's `auth` with the users and roles that etcd has (`currentAuth`). */
+export interface AuthComparison {
+  currentAuth: CurrentAuth
   passwords: Passwords
-  differences: Difference[]
+  differences: AuthDifference[]
   /**
    * The users whose passwords are missing, invalid or replaced. `isNeeded` is true if the inventory cannot be applied
    * without the password.
@@ -19,34 +20,38 @@ export interface Comparison {
 }
 
 /** What a cluster has before its first user. */
-export const nothingFound: FoundAuth = { isOn: false, clusterId: '', users: new Map(), roles: new Map() }
+export const emptyAuth: CurrentAuth = { isOn: false, clusterId: '', users: new Map(), roles: new Map() }
 
 export async function compare(
   auth: Auth,
-  found: FoundAuth,
+  currentAuth: CurrentAuth,
   store: PkiStore | undefined,
   reader: PasswordReader,
-): Promise<Comparison> {
-  const passwords = await comparePasswords(auth, store, found.clusterId, reader)
+): Promise<AuthComparison> {
+  const passwords = await comparePasswords(auth, store, currentAuth.clusterId, reader)
+  // A password that is only not at hand is not needed if its user exists already, and keeps the one that it has.
   const unusable = [...passwords].flatMap(([user, password]) =>
     'error' in password
-      ? [{ user, error: password.error, isNeeded: password.kind !== 'missing' || !found.users.has(user) }]
+      ? [{ user, error: password.error, isNeeded: password.kind !== 'missing' || !currentAuth.users.has(user) }]
       : [],
   )
-  return { found, passwords, differences: differencesOf(auth, found, passwords), unusable }
+  return { currentAuth, passwords, differences: authDifferences(auth, currentAuth, passwords), unusable }
 }
 
-/** For a command that sets passwords. */
+/** Reads passwords for a command that sets them. Asks before a password that was replaced is set again. */
 export function askingReader(session: Session): PasswordReader {
   return { reveal: session.reveal, allowsOld: (user, refusal) => askForOldPassword(session, user, refusal) }
 }
 
-/** Reads passwords for a preview, which shows what `up` would do if the user confirmed nothing. */
+/**
+ * Reads passwords for a preview, which shows what `up` would do if the user confirmed nothing. Setting a replaced
+ * password again needs consent only if several controllers share their `state`, as it may undo a colleague's change.
+ */
 export function previewReader({ state }: Cluster, reveal: RevealSecret): PasswordReader {
   return { reveal, allowsOld: () => state === undefined }
 }
 
-export function refuseUnusable(unusable: Comparison['unusable']): void {
+export function refuseUnusable(unusable: AuthComparison['unusable']): void {
   const errors = unusable.map(({ user, error }) => {
     const { code, message, tried = `read the password of ${user}`, next, exitCode } = error
     return new DeployError({ code, message, tried, next, exitCode })

@@ -2,25 +2,30 @@ import type { Secret } from '#base/secret.ts'
 import type { AuthChange } from '#etcd/kv/auth-changes.ts'
 import { accesses, root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
+import { etcdctlArguments, type PlainChange } from './etcdctl-arguments.ts'
 import { usersWithRoot, type Password, type Passwords } from './passwords.ts'
-import { isSameRange, merged, permissionsOf, permissionText, rangeArguments, type Permission } from './permissions.ts'
-import type { FoundAuth } from './read.ts'
+import { isSameRange, mergedPermissions, permissionsOf, permissionText, type Permission } from './permissions.ts'
+import type { CurrentAuth } from './read.ts'
 
-/** One request to etcd that brings it closer to the inventory. `args` are for etcdctl, and `call` does the same by etcd's API. */
-export type Difference = { what: string; why: string } & (
+/**
+ * One request to etcd that brings it closer to the inventory. `args` are for etcdctl, and `call` is the same for etcd's
+ * API.
+ */
+export type AuthDifference = { what: string; why: string } & (
   | { kind: 'request'; args: string[]; call?: AuthChange }
   /** Needs consent. */
   | { kind: 'deletion'; args: string[]; call: AuthChange; of: 'user' | 'role'; name: string }
   | PasswordChange
 )
 
+/** Creates a user, or sets the password of an existing one. */
 export interface PasswordChange {
-  /** `password-check`: the password may be right already, so this is no drift. */
+  /** `password-check` sets the password unless etcd has it already, so it is not known to be a real difference. */
   kind: 'new-user' | 'password' | 'password-check'
   user: string
-  /** Absent: no password is to be known. */
+  /** Absent if the user gets no password that anybody knows. */
   secret?: Secret
-  /** For a user that must be created again. */
+  /** The user's roles, in case it must be deleted and created again. */
   roles: readonly string[]
 }
 
@@ -28,102 +33,102 @@ export interface PasswordChange {
  * Compares etcd with the inventory. Each change makes all clients log in again, so nothing that is right is set again.
  * Permissions are granted before others are revoked, so a client loses no access that it is meant to keep.
  */
-export function differencesOf(auth: Auth, found: FoundAuth, passwords: Passwords): Difference[] {
+export function authDifferences(auth: Auth, currentAuth: CurrentAuth, passwords: Passwords): AuthDifference[] {
   const roles = Object.entries(auth.roles).map(([name, role]) =>
-    ofRole(name, permissionsOf(role), found.roles.get(name)),
+    roleChanges(name, permissionsOf(role), currentAuth.roles.get(name)),
   )
   const users = usersWithRoot(auth).map(([name, user]) =>
-    ofUser(name, user.roles, found.users.get(name), passwords.get(name) ?? { kind: 'none' }),
+    userChanges(name, user.roles, currentAuth.users.get(name), passwords.get(name) ?? { kind: 'none' }),
   )
-  const lacksRoot = !found.users.has(root) && !found.roles.has(root)
+  const lacksRoot = !currentAuth.users.has(root) && !currentAuth.roles.has(root)
   return [
-    ...(lacksRoot ? ofRole(root, [], undefined).first : []),
-    ...[...roles, ...users].flatMap(({ first }) => first),
-    ...[...roles, ...users].flatMap(({ second }) => second),
-    ...undeclared('user', found.users, auth.users),
-    ...undeclared('role', found.roles, auth.roles),
-    ...users.flatMap(({ last }) => last),
+    ...(lacksRoot ? roleChanges(root, [], undefined).granting : []),
+    ...[...roles, ...users].flatMap(({ granting }) => granting),
+    ...[...roles, ...users].flatMap(({ revoking }) => revoking),
+    ...deletionsOfUndeclared('user', currentAuth.users, auth.users),
+    ...deletionsOfUndeclared('role', currentAuth.roles, auth.roles),
+    ...users.flatMap(({ passwordChanges }) => passwordChanges),
   ]
 }
 
-export const turnOn: Difference = request('turn authentication on', 'it is off', ['auth', 'enable'])
-export const turnOff: Difference = request('turn authentication off', 'requested by this command', ['auth', 'disable'])
-
-interface InOrder {
-  first: Difference[]
-  second: Difference[]
+export const turnOn: AuthDifference = {
+  kind: 'request',
+  what: 'turn authentication on',
+  why: 'it is off',
+  args: ['auth', 'enable'],
+}
+export const turnOff: AuthDifference = {
+  kind: 'request',
+  what: 'turn authentication off',
+  why: 'requested by this command',
+  args: ['auth', 'disable'],
 }
 
-function ofRole(name: string, desired: readonly Permission[], stored: readonly Permission[] | undefined): InOrder {
-  const present = merged(stored ?? [])
-  const change = (verb: 'grant' | 'revoke', permission: Permission, why: string): Difference => {
-    const { flags, keys } = rangeArguments(permission)
-    const access = verb === 'grant' ? [permission.access.toLowerCase()] : []
+/** The changes of one user or role, split into those that add access and those that take it away. */
+interface OrderedChanges {
+  granting: AuthDifference[]
+  revoking: AuthDifference[]
+}
+
+/** `stored` has the permissions in etcd, and is undefined if the role does not exist. */
+function roleChanges(
+  name: string,
+  desired: readonly Permission[],
+  stored: readonly Permission[] | undefined,
+): OrderedChanges {
+  const storedByRange = mergedPermissions(stored ?? [])
+  const change = (verb: 'grant' | 'revoke', permission: Permission, why: string): AuthDifference => {
     const what = `${verb === 'grant' ? 'let' : 'no longer let'} the role ${name} ${permissionText(permission)}`
     const method = verb === 'grant' ? 'RoleGrantPermission' : 'RoleRevokePermission'
-    const call = {
-      method,
-      name,
-      type: accesses.indexOf(permission.access),
-      key: permission.key,
-      end: permission.end,
-    } as const
-    return request(what, why, ['role', `${verb}-permission`, ...flags, '--', name, ...access, ...keys], call)
+    const { access, key, end } = permission
+    return request(what, why, { method, name, type: accesses.indexOf(access), key, end })
   }
   const grants = desired.flatMap((permission) => {
-    const before = present.find((each) => isSameRange(each, permission))
+    const before = storedByRange.find((each) => isSameRange(each, permission))
     if (before === undefined) return change('grant', permission, 'missing')
     if (before.access === permission.access) return []
     const grant = change('grant', permission, `it may ${permissionText(before)}`)
     // Of several permissions that begin at the same key, etcd updates only the first, and adds a second one for the
-    // others.
-    const isAlone = [...(stored ?? []), ...desired].filter(({ key }) => key.equals(permission.key)).length === 2
-    return isAlone ? grant : [change('revoke', before, 'the inventory grants another access'), grant]
+    // others. So a grant is enough only if just two begin at this key: the stored one and the desired one.
+    const isOnlyOneAtKey = [...(stored ?? []), ...desired].filter(({ key }) => key.equals(permission.key)).length === 2
+    return isOnlyOneAtKey ? grant : [change('revoke', before, 'the inventory grants another access'), grant]
   })
   const created =
-    stored === undefined
-      ? [request(`create the role ${name}`, 'missing', ['role', 'add', '--', name], { method: 'RoleAdd', name })]
-      : []
+    stored === undefined ? [request(`create the role ${name}`, 'missing', { method: 'RoleAdd', name })] : []
   return {
-    first: [...created, ...grants],
-    second: present
+    granting: [...created, ...grants],
+    revoking: storedByRange
       .filter((permission) => !desired.some((each) => isSameRange(each, permission)))
       .map((permission) => change('revoke', permission, notDeclared)),
   }
 }
 
-function ofUser(
+/** `storedRoles` has the roles in etcd, and is undefined if the user does not exist. */
+function userChanges(
   user: string,
   roles: readonly string[],
-  stored: readonly string[] | undefined,
+  storedRoles: readonly string[] | undefined,
   password: Password,
-): InOrder & { last: Difference[] } {
-  if (stored === undefined && 'error' in password) return { first: [], second: [], last: [] }
-  const about = { user, roles, ...('secret' in password && { secret: password.secret }) }
+): OrderedChanges & { passwordChanges: AuthDifference[] } {
+  // A new user cannot be created while its password is unusable.
+  if (storedRoles === undefined && 'error' in password) return { granting: [], revoking: [], passwordChanges: [] }
+  const passwordFacts = { user, roles, ...('secret' in password && { secret: password.secret }) }
   const why = password.kind === 'keep' ? 'missing, so it has no password to keep, and gets none' : 'missing'
-  const created: Difference = { kind: 'new-user', what: `create the user ${user}`, why, ...about }
+  const created: AuthDifference = { kind: 'new-user', what: `create the user ${user}`, why, ...passwordFacts }
   const grants = roles
-    .filter((role) => stored?.includes(role) !== true)
+    .filter((role) => storedRoles?.includes(role) !== true)
     .map((role) =>
-      request(`give the role ${role} to ${user}`, 'missing', ['user', 'grant-role', '--', user, role], {
-        method: 'UserGrantRole',
-        name: user,
-        role,
-      }),
+      request(`give the role ${role} to ${user}`, 'missing', { method: 'UserGrantRole', name: user, role }),
     )
   // root may do everything already, so its further roles are ignored.
-  const surplus = user === root ? [] : (stored ?? []).filter((role) => !roles.includes(role))
-  const change = stored === undefined ? undefined : passwordChange(user, password)
+  const surplus = user === root ? [] : (storedRoles ?? []).filter((role) => !roles.includes(role))
+  const change = storedRoles === undefined ? undefined : passwordChange(user, password)
   return {
-    first: [...(stored === undefined ? [created] : []), ...grants],
-    second: surplus.map((role) =>
-      request(`take the role ${role} from ${user}`, notDeclared, ['user', 'revoke-role', '--', user, role], {
-        method: 'UserRevokeRole',
-        name: user,
-        role,
-      }),
+    granting: [...(storedRoles === undefined ? [created] : []), ...grants],
+    revoking: surplus.map((role) =>
+      request(`take the role ${role} from ${user}`, notDeclared, { method: 'UserRevokeRole', name: user, role }),
     ),
-    last: change === undefined ? [] : [{ ...change, ...about }],
+    passwordChanges: change === undefined ? [] : [{ ...change, ...passwordFacts }],
   }
 }
 
@@ -139,18 +144,22 @@ function passwordChange(
   return { kind: 'password-check', what, why: 'pki/ has no record of it for this cluster' }
 }
 
-function undeclared(of: 'user' | 'role', found: ReadonlyMap<string, unknown>, declared: object): Difference[] {
-  return [...found.keys()]
+function deletionsOfUndeclared(
+  kind: 'user' | 'role',
+  existing: ReadonlyMap<string, unknown>,
+  declared: object,
+): AuthDifference[] {
+  return [...existing.keys()]
     .filter((name) => name !== root && !Object.hasOwn(declared, name))
     .map((name) => {
-      const args = [of, 'delete', '--', name]
-      const call = { method: of === 'user' ? 'UserDelete' : 'RoleDelete', name } as const
-      return { kind: 'deletion', what: `delete the ${of} ${name}`, why: notDeclared, args, call, of, name }
+      const call = { method: kind === 'user' ? 'UserDelete' : 'RoleDelete', name } as const
+      const args = etcdctlArguments(call)
+      return { kind: 'deletion', what: `delete the ${kind} ${name}`, why: notDeclared, args, call, of: kind, name }
     })
 }
 
 const notDeclared = 'not in the inventory'
 
-function request(what: string, why: string, args: string[], call?: AuthChange): Difference {
-  return { kind: 'request', what, why, args, ...(call && { call }) }
+function request(what: string, why: string, call: PlainChange): AuthDifference {
+  return { kind: 'request', what, why, args: etcdctlArguments(call), call }
 }

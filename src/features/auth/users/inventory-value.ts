@@ -1,9 +1,15 @@
 import { authNameProblem, root } from '#inventory/auth-names.ts'
 import type { RoleOptions, UserOptions } from '#inventory/define.ts'
-import { isText, keysOf, merged, permissionText, type Permission } from './permissions.ts'
-import type { FoundAuth } from './read.ts'
+import {
+  isRangeWritableAsText,
+  rangeAsKeys,
+  mergedPermissions,
+  permissionText,
+  type Permission,
+} from './permissions.ts'
+import type { CurrentAuth } from './read.ts'
 
-export interface FoundOptions {
+export interface CurrentAuthOptions {
   roles: Record<string, RoleOptions>
   users: Record<string, UserOptions>
   /** Describes the users, roles and permissions that an inventory cannot express. */
@@ -11,16 +17,16 @@ export interface FoundOptions {
 }
 
 /** Returns the users and roles of etcd as values of the inventory, with which `up` changes none of them. */
-export function authOptionsOf(found: Pick<FoundAuth, 'users' | 'roles'>): FoundOptions {
+export function authOptionsOf(currentAuth: Pick<CurrentAuth, 'users' | 'roles'>): CurrentAuthOptions {
   const isWritable = ([name]: readonly [string, unknown]): boolean =>
     name !== root && authNameProblem(name) === undefined
-  const roles = [...found.roles].filter(isWritable)
+  const roles = [...currentAuth.roles].filter(isWritable)
   const known = new Set([root, ...roles.map(([name]) => name)])
-  const names = [...found.users.keys(), ...found.roles.keys()]
+  const names = [...currentAuth.users.keys(), ...currentAuth.roles.keys()]
   return {
-    roles: Object.fromEntries(roles.map(([name, all]) => [name, roleOptionsOf(all.filter(isText))])),
+    roles: Object.fromEntries(roles.map(([name, all]) => [name, roleOptionsOf(all.filter(isRangeWritableAsText))])),
     users: Object.fromEntries(
-      [...found.users]
+      [...currentAuth.users]
         .filter(isWritable)
         .map(([name, granted]) => [name, { roles: granted.filter((role) => known.has(role)), password: 'keep' }]),
     ),
@@ -28,7 +34,7 @@ export function authOptionsOf(found: Pick<FoundAuth, 'users' | 'roles'>): FoundO
       ...names.filter((name) => authNameProblem(name) !== undefined).map((name) => `the name ${JSON.stringify(name)}`),
       ...roles.flatMap(([name, all]) =>
         all
-          .filter((permission) => !isText(permission))
+          .filter((permission) => !isRangeWritableAsText(permission))
           .map((permission) => `the permission of the role ${name} to ${permissionText(permission)}`),
       ),
     ],
@@ -36,6 +42,6 @@ export function authOptionsOf(found: Pick<FoundAuth, 'users' | 'roles'>): FoundO
 }
 
 export function roleOptionsOf(permissions: readonly Permission[]): RoleOptions {
-  const byAccess = Map.groupBy(merged(permissions), ({ access }) => access)
-  return Object.fromEntries([...byAccess].map(([access, granted]) => [access, granted.map(keysOf)]))
+  const byAccess = Map.groupBy(mergedPermissions(permissions), ({ access }) => access)
+  return Object.fromEntries([...byAccess].map(([access, granted]) => [access, granted.map(rangeAsKeys)]))
 }

@@ -4,37 +4,54 @@ import { root } from '#inventory/auth-names.ts'
 import { secretText } from '#inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '#inventory/model.ts'
 import { replacedError } from '#login/old-password.ts'
-import { addAllToHistory, addToHistory, isHashOf, passwordsByUser, replacementIn } from '#login/password-history.ts'
+import {
+  addAllToHistory,
+  addToHistory,
+  isHashOf,
+  passwordsByUser,
+  findPasswordReplacement,
+} from '#login/password-history.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { storedState } from '../stored.ts'
 
-/** How the password in the inventory compares with the one that was set last. */
+/**
+ * How the password in the inventory compares with the one that was set last. etcd shows no passwords, so their hashes
+ * are recorded in the directory `pki/`.
+ */
 export type Password =
-  /** `unrecorded`: `pki/` has no hash of it, as after a restore or an adoption. */
+  /** `unrecorded`: `pki/` has no hash to compare it with, as after a restore or a takeover from another tool. */
   | { kind: 'same' | 'changed' | 'unrecorded'; secret: Secret }
-  /** `missing`: it is not at hand. `invalid`: etcd cannot use it. `replaced`: another one was set after it. */
+  /**
+   * `missing`: its source, such as a file, cannot be read. `invalid`: etcd cannot use it. `replaced`: it is an old
+   * password of the user, so setting it would undo a later change.
+   */
   | { kind: 'missing' | 'invalid' | 'replaced'; error: DeployError }
-  /** `removed`: etcd-deploy has set one, and the inventory has none any more. */
+  /**
+   * `none`: the user has no password. `keep`: the inventory leaves it as it is. `removed`: etcd-deploy has set one, and
+   * the inventory has none any more.
+   */
   | { kind: 'none' | 'keep' | 'removed' }
 
 export type Passwords = ReadonlyMap<string, Password>
 
 /** The declared users, with root last: the change of its password ends the login of the running command. */
-export function usersWithRoot({ users, root: own }: Auth): [string, AuthUser][] {
-  return [...Object.entries(users), [root, { roles: [root], ...own }]]
+export function usersWithRoot({ users, root: rootPassword }: Auth): [string, AuthUser][] {
+  return [...Object.entries(users), [root, { roles: [root], ...rootPassword }]]
 }
 
-export function isTyped(auth: Auth, user: string): boolean {
+/** Whether the user's password is entered at a prompt. */
+export function isPasswordPrompted(auth: Auth, user: string): boolean {
   const source = (user === root ? auth.root : auth.users[user])?.password
   return typeof source === 'object' && source.from === 'prompt'
 }
 
 export interface PasswordReader {
   reveal: RevealSecret
-  /** Decides whether a replaced password counts like a new one. */
+  /** Decides whether an old password of the user may be set again. Otherwise it counts as `replaced`. */
   allowsOld(user: string, refusal: DeployError): boolean | Promise<boolean>
 }
 
+/** Reads the password of each user in the inventory from its source, and compares it with the recorded hash. */
 export async function comparePasswords(
   auth: Auth,
   store: PkiStore | undefined,
@@ -56,7 +73,7 @@ export async function comparePasswords(
     if (error !== undefined) return { kind: 'invalid', error }
     if (hash && (await isHashOf(secret, hash))) return { kind: 'same', secret }
     history ??= passwordsByUser(store)
-    const replacement = await replacementIn(history.get(user) ?? [], secret)
+    const replacement = await findPasswordReplacement(history.get(user) ?? [], secret)
     const refusal = replacement && replacedError(replacement, source)
     if (refusal !== undefined && !(await allowsOld(user, refusal))) return { kind: 'replaced', error: refusal }
     return { kind: hash ? 'changed' : 'unrecorded', secret }
@@ -72,52 +89,63 @@ export function recordedHashes(store: PkiStore | undefined, clusterId: string): 
   return new Map(all.map(({ user, hash }) => [user, hash]))
 }
 
-/** Records the passwords that `change` gives these users. If it is interrupted, their hashes stay empty. */
+/**
+ * Runs `change`, and records in `pki/` the passwords that it gives these users. Their hashes are empty while it runs,
+ * so after an interruption they count as unknown. `removed` means that a user loses its password, and `none` that it
+ * has none to record.
+ */
 export async function recordingPasswords<T>(
   store: PkiStore | undefined,
   clusterId: string,
-  after: ReadonlyMap<string, Secret | 'none' | 'removed'>,
+  newPasswords: ReadonlyMap<string, Secret | 'none' | 'removed'>,
   change: () => Promise<T>,
 ): Promise<T> {
-  if (store === undefined || after.size === 0) return change()
-  const [during, final] = [recordedHashes(store, clusterId), recordedHashes(store, clusterId)]
+  if (store === undefined || newPasswords.size === 0) return change()
+  const hashesDuringChange = recordedHashes(store, clusterId)
+  const hashesAfterChange = recordedHashes(store, clusterId)
   const secrets = new Map<string, Secret>()
-  for (const [user, password] of after) {
-    final.delete(user)
-    // No user can have the empty password, so it marks all earlier ones as replaced.
+  for (const [user, password] of newPasswords) {
+    hashesAfterChange.delete(user)
+    // Only a later entry in the history marks a password as replaced. So a removal is entered as the empty password,
+    // which no user can have.
     if (password !== 'none') secrets.set(user, password === 'removed' ? new Secret('') : password)
   }
-  const present = new Map(storedState.read(store)?.passwords?.map(({ user, hash }) => [user, hash]))
-  for (const [user, hash] of await addAllToHistory(store, secrets, present)) {
-    if (after.get(user) === 'removed') continue
-    during.set(user, '')
-    final.set(user, hash)
+  const lastHashes = new Map(storedState.read(store)?.passwords?.map(({ user, hash }) => [user, hash]))
+  for (const [user, hash] of await addAllToHistory(store, secrets, lastHashes)) {
+    if (newPasswords.get(user) === 'removed') continue
+    hashesDuringChange.set(user, '')
+    hashesAfterChange.set(user, hash)
   }
   const record = (hashes: ReadonlyMap<string, string>): Promise<void> => {
     const state = storedState.read(store)
-    const before = new Map(state?.clusterId === clusterId ? state.passwords?.map((each) => [each.user, each]) : [])
+    const storedEntries = new Map(
+      state?.clusterId === clusterId ? state.passwords?.map((each) => [each.user, each]) : [],
+    )
     const passwords = [...hashes].map(([user, hash]) => {
-      const kept = before.get(user)
-      return kept?.hash === hash ? kept : { user, hash }
+      // Reuse an unchanged entry, so that it keeps its other fields.
+      const stored = storedEntries.get(user)
+      return stored?.hash === hash ? stored : { user, hash }
     })
-    return storedState.write(store, { ...state, clusterId, passwords })
+    // A user whom a restore has left without a password stays in this list until it has a hash again.
+    const lockedByRestore = state?.lockedByRestore?.filter((user) => !hashes.get(user))
+    return storedState.write(store, { ...state, clusterId, passwords, ...(lockedByRestore && { lockedByRestore }) })
   }
-  await record(during)
+  await record(hashesDuringChange)
   const result = await change()
-  await record(final)
+  await record(hashesAfterChange)
   return result
 }
 
-/** From now on, the earlier passwords of the user count as replaced. Returns the hash. */
+/** Adds a password to the history, so that the user's earlier ones count as replaced. Returns its hash. */
 export function notePassword(store: PkiStore, user: string, password: Secret): Promise<string> {
   const before = storedState.read(store)?.passwords?.find((each) => each.user === user)
   return addToHistory(store, user, password, before?.hash)
 }
 
 function invalidPassword(user: string, source: SecretSource, password: string): DeployError | undefined {
-  const place = source.from === 'prompt' ? '' : ` in the ${secretText(source)}`
+  const sourceNote = source.from === 'prompt' ? '' : ` in the ${secretText(source)}`
   const invalid = (problem: string, next: string): DeployError =>
-    usageError(`the password of ${user}${place} ${problem}`, next)
+    usageError(`the password of ${user}${sourceNote} ${problem}`, next)
   if (password.trim() === '') return invalid('is empty', 'give the password there')
   if (password.trim() !== password)
     return invalid('begins or ends with a space or a line end', 'remove that space or line end')

@@ -17,7 +17,7 @@ import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import type { Permission } from './permissions.ts'
 
 /** The users and roles that etcd has. */
-export interface FoundAuth {
+export interface CurrentAuth {
   isOn: boolean
   /** Rises with each change of a user or role. etcd shows it from 3.5 on. */
   revision?: number
@@ -28,19 +28,22 @@ export interface FoundAuth {
   roles: ReadonlyMap<string, readonly Permission[]>
 }
 
-/** Every request about users goes through raft, so the leader answers it fastest. */
+/**
+ * Chooses a healthy member for requests about users. It prefers the leader, as every such request goes through raft.
+ */
 export function memberForAuth(cluster: Cluster, observed: ObservedState): Node | undefined {
   const healthy = cluster.nodes.flatMap((node) => {
-    const on = reached(observed, node.name)
-    return on !== undefined && isHealthy(on) ? [{ node, leads: isLeader(on) }] : []
+    const hostState = reached(observed, node.name)
+    return hostState !== undefined && isHealthy(hostState) ? [{ node, leads: isLeader(hostState) }] : []
   })
   return (healthy.find(({ leads }) => leads) ?? healthy[0])?.node
 }
 
+/** Like `memberForAuth`, but throws if there is none, or if etcd-deploy cannot log in to it. */
 export function needMemberForAuth(cluster: Cluster, observed: ObservedState): Node {
   const node = memberForAuth(cluster, observed)
-  const on = node && reached(observed, node.name)
-  if (on === undefined || lacksLogin(on)) refuseWithoutLogin(cluster, observed)
+  const hostState = node && reached(observed, node.name)
+  if (hostState === undefined || lacksLogin(hostState)) refuseWithoutLogin(cluster, observed)
   if (node !== undefined) return node
   throw new DeployError({
     message: 'no healthy member was reached, so the users and roles cannot be read',
@@ -48,30 +51,30 @@ export function needMemberForAuth(cluster: Cluster, observed: ObservedState): No
   })
 }
 
-export function readAuthOn({ cluster, connections, signal }: ObserveContext, node: Node): Promise<FoundAuth> {
+export function readAuthOn({ cluster, connections, signal }: ObserveContext, node: Node): Promise<CurrentAuth> {
   return readAuth(hostOf(connections, node.name), memberAccess(cluster, node), signal)
 }
 
-/** `access`: the arguments of use-member.sh. */
-export async function readAuth(host: Host, access: readonly string[], signal: AbortSignal): Promise<FoundAuth> {
+/** Reads etcd's users and roles through one host. `access` has the arguments of use-member.sh. */
+export async function readAuth(host: Host, access: readonly string[], signal: AbortSignal): Promise<CurrentAuth> {
   const { stdout, stderr } = await runScript(host, readScript(access), { what: tried, signal, timeoutMs: 120_000 })
   return withOmittedUsersAndRoles(parseAuth(host.name, stdout, stderr), host, access, signal)
 }
 
 /** What the script has read. `many`: it has left out the users or the roles, because of their number. */
-type ParsedAuth = FoundAuth & { many: ('user' | 'role')[] }
+type ParsedAuth = CurrentAuth & { many: ('user' | 'role')[] }
 
-/** Reads what the script has left out. */
+/** If the script has left out the users or the roles because there are too many, reads them in another way. */
 export async function withOmittedUsersAndRoles(
-  { many, ...found }: ParsedAuth,
+  { many, ...listed }: ParsedAuth,
   host: Host,
   access: readonly string[],
   signal: AbortSignal,
-): Promise<FoundAuth> {
-  if (many.length === 0) return found
+): Promise<CurrentAuth> {
+  if (many.length === 0) return listed
   const { readUsersAndRoles } = await import('./read-many.ts')
   try {
-    return { ...found, ...(await readUsersAndRoles(host, access, many, signal)) }
+    return { ...listed, ...(await readUsersAndRoles(host, access, many, signal)) }
   } catch (error) {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     throw notRead(host.name, error.answered ?? error.message)
@@ -82,7 +85,10 @@ export function readScript(access: readonly string[]): Script {
   return { text: script, args: access }
 }
 
-/** Throws unless every answer is complete: a user that seems to be missing would be created again. */
+/**
+ * Parses the output of read-auth.sh. Throws unless every answer is complete, as a user that seems to be missing would
+ * be created again.
+ */
 export function parseAuth(host: string, stdout: string, stderr = ''): ParsedAuth {
   const answers = answersIn(stdout)
   const failure = (output: string | undefined): DeployError =>
@@ -93,22 +99,25 @@ export function parseAuth(host: string, stdout: string, stderr = ''): ParsedAuth
     throw failure(answer?.output)
   }
   const many = (['user', 'role'] as const).filter((kind) => answers.get(`${kind}-list`)?.output === 'many')
-  const each = <T>(kind: 'user' | 'role', schema: z.ZodType<T>): [string, T][] => {
+  const readAll = <T>(kind: 'user' | 'role', schema: z.ZodType<T>): [string, T][] => {
     const list = answers.get(`${kind}-list`)
     if (list?.isOk !== true) throw failure(list?.output)
     if (many.includes(kind)) return []
+    // The list answer is the number of users or roles, and each has a numbered answer of its own.
     return Array.from({ length: Math.min(Number(list.output), answers.size) }, (_, index) => {
       const answer = answers.get(`${kind}-${index + 1}`)
       return [answer?.subject ?? '', jsonOf(answer, schema)]
     })
   }
-  const users = new Map(each('user', userAnswer).map(([name, { roles }]) => [name, roles]))
-  const roles = new Map(each('role', roleAnswer).map(([name, { perm }]) => [name, perm]))
+  const users = new Map(readAll('user', userAnswer).map(([name, { roles }]) => [name, roles]))
+  const roles = new Map(readAll('role', roleAnswer).map(([name, { perm }]) => [name, perm]))
+  // `auth status` exists only from etcd 3.5 on. Before that, the script tries a wrong login, which fails with
+  // "authentication failed" only if authentication is on.
   const state = answers.get('state') ?? answers.get('login')
   // etcdctl has no exit code of its own for a refused login.
   const isRefused = state?.isOk === false && state.output.includes('authentication failed')
   const { enabled: isOn, authRevision: revision } = isRefused ? { enabled: true } : jsonOf(state, stateAnswer)
-  // The ID exceeds the precision of JSON.parse.
+  // Read the cluster ID as text, as it exceeds the precision of JSON.parse.
   const clusterId = [...answers.values()].map(({ output }) => /"cluster_id":"?(\d+)/.exec(output)?.[1]).find(Boolean)
   return { isOn, ...(revision && { revision }), clusterId: clusterId ?? '', users, roles, many }
 }
@@ -145,22 +154,27 @@ const roleAnswer = z.object({
 
 interface Answer {
   isOk: boolean
+  /** The user or role that it is about. */
   subject: string
   output: string
 }
 
+/**
+ * Splits the output of read-auth.sh into its answers, by name. Each line has a name, such as `user-1`, and a piece of
+ * base64. The pieces decode to the exit code of etcdctl, the user or role, and the output.
+ */
 function answersIn(stdout: string): Map<string, Answer> {
   const tagged = stdout.split('\n').map((line) => line.split(' '))
   return new Map(
     [...Map.groupBy(tagged, ([tag = '']) => tag)].map(([tag, all]) => {
-      const whole = Buffer.from(all.map(([, part = '']) => part).join(''), 'base64').toString()
-      const [code, subject = '', ...lines] = whole.trimEnd().split('\n')
+      const decoded = Buffer.from(all.map(([, part = '']) => part).join(''), 'base64').toString()
+      const [code, subject = '', ...lines] = decoded.trimEnd().split('\n')
       return [tag, { isOk: code === '0', subject, output: lines.join('\n') }]
     }),
   )
 }
 
-/** Log lines of etcdctl may stand around the answer. */
+/** Finds the JSON answer among the log lines of etcdctl. */
 function jsonIn(output: string): unknown {
   try {
     return JSON.parse(output.split('\n').find((line) => line.startsWith('{"header"')) ?? '')

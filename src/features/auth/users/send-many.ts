@@ -7,7 +7,7 @@ import type { AuthChange } from '#etcd/kv/auth-changes.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { KvError } from '#etcd/kv/errors.ts'
 import type { Session } from '#session/session.ts'
-import type { Difference } from './differences.ts'
+import type { AuthDifference } from './differences.ts'
 
 /**
  * On a host, each change costs several processes and a sync. So if the differences begin with many plain requests, the
@@ -16,9 +16,9 @@ import type { Difference } from './differences.ts'
 export async function applyOverOneConnection(
   { emit, fence }: Pick<Session, 'emit' | 'fence'>,
   host: string,
-  differences: readonly Difference[],
+  differences: readonly AuthDifference[],
   open: () => Promise<KvClient>,
-): Promise<readonly Difference[]> {
+): Promise<readonly AuthDifference[]> {
   const changes = []
   for (const difference of differences) {
     const call = callOf(difference)
@@ -29,8 +29,12 @@ export async function applyOverOneConnection(
       why: difference.why,
     })
   }
-  if (changes.length <= mostOnHost) return differences
-  // Scripts under the lock do both by themselves.
+  // Create a user with a colon in its name over the connection: etcdctl takes all after a colon for the password, and
+  // in 3.3 has no other way to name a new user.
+  const hasColon = changes.some(({ call }) => call.method === 'UserAdd' && call.name.includes(':'))
+  if (changes.length <= maxChangesByScript && !hasColon) return differences
+  // Before the first change, the controllers' shared copy of `pki/` must be stored and the change logged. For scripts
+  // under the lock, both happen automatically.
   await fence.keeper?.beforeChange()
   fence.log?.onChange()
   const kv = await open()
@@ -55,12 +59,15 @@ export async function applyOverOneConnection(
   return differences.slice(changes.length)
 }
 
-const mostOnHost = 32
+const maxChangesByScript = 32
 
-/** A new user gets the same password as from set-password.sh. */
-function callOf(difference: Difference): AuthChange | undefined {
+/**
+ * The API call for a difference, if there is one. A new user without a password gets a random one, as from
+ * set-password.sh.
+ */
+function callOf(difference: AuthDifference): AuthChange | undefined {
   if ('args' in difference) return difference.call
   if (difference.kind !== 'new-user') return undefined
   const { user: name, secret = new Secret(randomBytes(33).toString('base64')) } = difference
-  return { method: 'UserAdd', name, password: name.includes(':') ? undefined : secret }
+  return { method: 'UserAdd', name, password: secret }
 }

@@ -19,7 +19,9 @@ export const backupTimers: EtcdStep = {
   name: jobFiles.step,
   inputs: { files: jobFiles },
   next: (desired, observed) => {
-    const changes = reachedHosts(observed).flatMap(([host, on]) => timerChanges(desired, observed, host, on))
+    const changes = reachedHosts(observed).flatMap(([host, hostState]) =>
+      timerChanges(desired, observed, host, hostState),
+    )
     const all = [...changes, ...firstBackup(desired, observed, changes)]
     if (desired.cluster.backup?.isDefault !== true) return all
     // The user has not asked for these backups, so they must not fail the command. `status` reports what is missing.
@@ -28,30 +30,43 @@ export const backupTimers: EtcdStep = {
   },
 }
 
+/** Returns the next change of one host: first the removal of surplus files, else the installation of outdated ones. */
 function timerChanges(
   { cluster, members, formation }: DesiredState,
   observed: ObservedState,
   host: string,
-  on: ReachedHost,
+  hostState: ReachedHost,
 ): EtcdChange[] {
   const desiredFiles = members.get(host)?.featureFiles[jobFiles.step] ?? []
-  const gone = removal(cluster, on, desiredFiles)
-  if (gone !== undefined) return [hostChange(host, gone)]
-  if (foreignFiles(cluster, on).length > 0) return []
-  const disabled = desiredFiles.filter(({ path }) => path.endsWith('.timer') && !on.files.has(enabledBy(path)))
-  const wrong = [...new Set([...differing(on, desiredFiles), ...disabled])]
-  if (wrong.length === 0) return []
-  const at = jobLayoutOf(cluster)
-  const change = putFiles(observed, host, installs, wrong)
+  const removalChange = timerRemoval(cluster, hostState, desiredFiles)
+  if (removalChange !== undefined) return [hostChange(host, removalChange)]
+  // Never overwrite files that the user has put at our paths.
+  if (foreignFiles(cluster, hostState).length > 0) return []
+  const disabledTimers = desiredFiles.filter(
+    ({ path }) => path.endsWith('.timer') && !hostState.files.has(enabledBy(path)),
+  )
+  const outdatedFiles = [...new Set([...differing(hostState, desiredFiles), ...disabledTimers])]
+  if (outdatedFiles.length === 0) return []
+  const layout = jobLayoutOf(cluster)
+  const change = putFiles(observed, host, installDescription, outdatedFiles)
   const timers = desiredFiles.flatMap(({ path }) => (path.endsWith('.timer') ? [path] : []))
   const { directory = '', secrets = {} } = cluster.backup ?? {}
-  const isNew = formation.kind === 'bootstrap' && !on.files.has(at.timer)
-  const newMember = isNew ? `${cluster.service.name}.service` : ''
-  const args = [timers.map(unitOf).join(' '), Object.keys(secrets).join(' '), newMember, at.dir, directory, at.secrets]
+  // During a bootstrap, the script gets the member's unit, and schedules the first backups from that unit's start time.
+  // That saves a reload of systemd.
+  const isNew = formation.kind === 'bootstrap' && !hostState.files.has(layout.timer)
+  const newMemberUnit = isNew ? `${cluster.service.name}.service` : ''
+  const args = [
+    timers.map(unitOf).join(' '),
+    Object.keys(secrets).join(' '),
+    newMemberUnit,
+    layout.dir,
+    directory,
+    layout.secrets,
+  ]
   return [
     {
       ...change,
-      why: change.why === '' ? `${disabled.map(({ path }) => unitOf(path)).join(', ')} disabled` : change.why,
+      why: change.why === '' ? `${disabledTimers.map(({ path }) => unitOf(path)).join(', ')} disabled` : change.why,
       script: { ...change.script, text: install, args },
       predict: (before) =>
         withHost(change.predict(before), host, ({ files }) => ({
@@ -61,9 +76,12 @@ function timerChanges(
   ]
 }
 
-const installs = 'install the timers for backups'
+const installDescription = 'install the timers for backups'
 
-/** A cluster that has data when it gets its first timers must not wait for them. A restore saves its own first backup. */
+/**
+ * If an existing (`formed`) cluster already has data when it gets its first timers, saves a backup at once. Not during
+ * a restore, which saves its own first backup.
+ */
 function firstBackup(
   { cluster, formation }: DesiredState,
   observed: ObservedState,
@@ -71,16 +89,23 @@ function firstBackup(
 ): EtcdChange[] {
   const hosts = reachedHosts(observed)
   const { timer, service } = jobLayoutOf(cluster)
-  const hasTimer = (on: ReachedHost): boolean => on.files.has(timer) && !foreignFiles(cluster, on).includes(timer)
-  if (formation.kind !== 'formed' || hosts.some(([, on]) => hasTimer(on) || isRestore(on.operation))) return []
+  const hasTimer = (hostState: ReachedHost): boolean =>
+    hostState.files.has(timer) && !foreignFiles(cluster, hostState).includes(timer)
+  if (
+    formation.kind !== 'formed' ||
+    hosts.some(([, hostState]) => hasTimer(hostState) || isRestore(hostState.operation))
+  )
+    return []
   const [host] =
     hosts.find(
-      ([name, on]) =>
-        isHealthy(on) &&
-        Number(on.etcd?.status?.revision) > 1 &&
-        changes.some((change) => change.host === name && change.what === installs),
+      ([name, hostState]) =>
+        isHealthy(hostState) &&
+        // Revision 1 is an empty cluster.
+        Number(hostState.etcd?.status?.revision) > 1 &&
+        changes.some((change) => change.host === name && change.what === installDescription),
     ) ?? []
   if (host === undefined) return []
+  // The script's last two arguments stay empty: the description of a restore, and the job's home directory.
   const args = [unitOf(service), cluster.backup?.directory ?? '', databaseFile(clusterOn(cluster, host)), '', '']
   return [
     {
@@ -101,60 +126,79 @@ const link: ObservedFile = { type: 'link', mode: 0o777, owner: 'root', group: 'r
 
 const install = shellFile(import.meta.url, './install-timers.sh')
 
-/** Ends the backups of a host. The saved ones stay. */
+/** Removes the backup timers of each host. The saved backups stay. */
 export const removeBackupTimer: HostsStep = {
   name: 'timers for backups',
   next: ({ cluster, keepsSecrets }, observed) =>
-    reachedHosts(observed).flatMap(([host, on]) => {
-      const change = removal(cluster, on, [], keepsSecrets)
+    reachedHosts(observed).flatMap(([host, hostState]) => {
+      const change = timerRemoval(cluster, hostState, [], keepsSecrets)
       return change === undefined ? [] : [hostChange(host, change)]
     }),
 }
 
-function removal(
+/**
+ * Returns the change that removes the job's files which are not among `desiredFiles`, or undefined if there are none.
+ * With an empty list, the whole job is removed. `keepsSecrets` then spares its secrets, for a restore: the hosts may
+ * have their last copy.
+ */
+function timerRemoval(
   cluster: Cluster,
-  on: ReachedHost,
+  hostState: ReachedHost,
   desiredFiles: readonly DesiredFile[],
   keepsSecrets = false,
 ): HostChange | undefined {
-  const at = jobLayoutOf(cluster)
-  const all = jobFiles.list(cluster)
-  const secrets = pathsOf(all, 'secret')
-  const folders = keepsSecrets && secrets.length > 0 ? at.cache : `${at.secrets} ${at.cache}`
-  // After an interrupted restore, only the secrets are left.
-  const files = [...pathsOf(all, 'text', 'script'), ...(desiredFiles.length === 0 && !keepsSecrets ? secrets : [])]
-  const foreign = foreignFiles(cluster, on)
-  // Beside the units of a user, only our settings file shows that the other files are ours.
-  if (foreign.length > 0 && (!on.files.has(at.settings) || foreign.includes(at.settings))) return undefined
+  const layout = jobLayoutOf(cluster)
+  const possibleFiles = jobFiles.list(cluster)
+  const secrets = pathsOf(possibleFiles, 'secret')
+  const removedFolders = keepsSecrets && secrets.length > 0 ? layout.cache : `${layout.secrets} ${layout.cache}`
+  // List the secrets too if the whole job goes: after an interrupted restore, they are the only files that are left.
+  const removablePaths = [
+    ...pathsOf(possibleFiles, 'text', 'script'),
+    ...(desiredFiles.length === 0 && !keepsSecrets ? secrets : []),
+  ]
+  const foreign = foreignFiles(cluster, hostState)
+  // `foreign` are files of the user at our paths. If there are any, remove nothing, unless our settings file proves
+  // that the other files are ours.
+  if (foreign.length > 0 && (!hostState.files.has(layout.settings) || foreign.includes(layout.settings)))
+    return undefined
   const kept = [...desiredFiles.map(({ path }) => path), ...foreign]
-  const surplus = files.filter((path) => on.files.has(path) && !kept.includes(path))
+  const surplus = removablePaths.filter((path) => hostState.files.has(path) && !kept.includes(path))
   if (surplus.length === 0) return undefined
   const timers = surplus.flatMap((path) => (path.endsWith('.timer') ? [unitOf(path)] : []))
-  // The inventory may no longer have the directory.
-  const settings = on.files.get(at.settings)?.text ?? ''
+  // Read the directory from the host, because `backup` may have been removed from the inventory.
+  const settings = hostState.files.get(layout.settings)?.text ?? ''
   const [, directory = cluster.backup?.directory ?? ''] = /^directory='(.*)'$/m.exec(settings) ?? []
-  const [, prefix] = /^metrics='(.*)-backup\.prom'$/m.exec(settings) ?? []
-  // A user may have own files in these directories.
-  const ifEmpty = cluster.backup?.isDefault === true ? `${at.dir} ${cluster.backup.directory}` : at.dir
-  const endsJournal = surplus.includes(at.journal)
-  const ended = [...(desiredFiles.length === 0 ? ['backup'] : []), ...(endsJournal ? ['journal'] : [])]
-  const metrics = prefix === undefined ? [] : ended.map((job) => `${prefix}-${job}.prom`)
-  const jobs = [
-    ...(surplus.includes(at.test) || !endsJournal ? ['tests of backups'] : []),
-    ...(endsJournal ? ['the journal'] : []),
+  const [, metricsPrefix] = /^metrics='(.*)-backup\.prom'$/m.exec(settings) ?? []
+  // These directories may contain files of the user, so they are removed only if they are empty.
+  const removeIfEmpty = cluster.backup?.isDefault === true ? `${layout.dir} ${cluster.backup.directory}` : layout.dir
+  const removesJournal = surplus.includes(layout.journal)
+  const jobsWithStaleMetrics = [
+    ...(desiredFiles.length === 0 ? ['backup'] : []),
+    ...(removesJournal ? ['journal'] : []),
+  ]
+  const metricsFiles =
+    metricsPrefix === undefined ? [] : jobsWithStaleMetrics.map((job) => `${metricsPrefix}-${job}.prom`)
+  const removedJobLabels = [
+    ...(surplus.includes(layout.test) || !removesJournal ? ['tests of backups'] : []),
+    ...(removesJournal ? ['the journal'] : []),
   ]
   return {
     what:
       desiredFiles.length === 0
         ? `remove the timers that save backups in ${directory}`
-        : `remove the timer for ${jobs.join(' and for ')}`,
+        : `remove the timer for ${removedJobLabels.join(' and for ')}`,
     why: 'the timers are no longer needed',
     script: {
       text: remove,
-      args: [timers.join(' '), ...(desiredFiles.length === 0 ? [folders, ifEmpty] : ['', '']), ...metrics, ...surplus],
+      args: [
+        timers.join(' '),
+        ...(desiredFiles.length === 0 ? [removedFolders, removeIfEmpty] : ['', '']),
+        ...metricsFiles,
+        ...surplus,
+      ],
     },
     timeoutMs: 60_000,
-    after: (now) => ({ files: without(now, surplus) }),
+    after: (updatedHost) => ({ files: without(updatedHost, surplus) }),
   }
 }
 

@@ -11,7 +11,7 @@ import { copyPaths } from '#inventory/paths/copy-paths.ts'
 import { turnS } from '#inventory/turns.ts'
 import { jobLayoutOf } from './layout.ts'
 
-/** The script of the job, the same on all hosts. */
+/** The script that a systemd timer runs to save a backup. It is the same on all hosts. */
 export function backupJob(cluster: Cluster): string {
   return `#!/bin/sh\n${managedHeader(cluster)}\n${job}`
 }
@@ -25,17 +25,17 @@ export function restoreTest(cluster: Cluster): string {
 
 const test = shellFile(import.meta.url, './test.sh')
 
-/** The last backup before a large drop of keys stays for so many days. */
+/** If the number of keys drops sharply, perhaps by mistake, the last backup before that is kept for this many days. */
 const holdDays = 14
 
 /** Returns a shell file with the backup script's settings for this host and inventory. Every text in it is quoted. */
 export function backupSettings(cluster: HostCluster, node: Node): string {
   const { backup, name, nodes } = cluster
   if (backup === undefined) return ''
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   // Each host begins with the next member, so that no member serves all backups.
-  const place = nodes.findIndex((each) => each.name === node.name)
-  const others = [...nodes.slice(place + 1), ...nodes.slice(0, place)].flatMap((other) =>
+  const nodeIndex = nodes.findIndex((each) => each.name === node.name)
+  const others = [...nodes.slice(nodeIndex + 1), ...nodes.slice(0, nodeIndex)].flatMap((other) =>
     outsideClientUrls(cluster, other)
       .slice(0, 1)
       .map((url) => `${other.name}=${url}`),
@@ -49,7 +49,8 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     metrics: `${backup.metricsDirectory}/${cluster.service.name}-backup.prom`,
     data,
     wal,
-    formed: at.formed,
+    // The path of the host's marker of a bootstrapped cluster.
+    formed: layout.formed,
     own: localClientUrl(cluster, node),
     others: others.join(' '),
     keep_last: String(backup.keep.last),
@@ -58,7 +59,8 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     hold_days: String(holdDays),
     copy_paths: copyPaths(backup.copyWith ?? []).join(' '),
     copies: backup.copyWith === undefined ? '' : 'yes',
-    // The script ignores this line. It makes the file change when a secret is removed, so that the step detects that.
+    // The script ignores this line. It makes the file change when the user removes a secret from the inventory, so that
+    // the next run notices the removal.
     secrets: Object.keys(backup.secrets).join(' '),
     ...(backup.isDefault && { is_default: 'yes' }),
     ...(cluster.state && { shared_state: sharedStatePath(cluster) }),
@@ -68,24 +70,27 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
       backup_unit: `${cluster.service.name}-backup.service`,
     }),
   }
-  const command = (backup.copyWith ?? ['false']).map((word) => filledIn(word, jobLayoutOf(cluster).secrets)).join(' ')
+  // `copyWith` is the user's command that copies a backup off the host.
+  const command = (backup.copyWith ?? ['false'])
+    .map((word) => quoteWithPlaceholders(word, jobLayoutOf(cluster).secrets))
+    .join(' ')
   return `${managedHeader(cluster)}\n${programSettings(cluster, etcdctlOf(cluster))}${assignments(values)}copy_with() { quietly ${command}; }\n`
 }
 
-/** The programs and certificates on a host, for both scripts. */
+/** Shell variables with the paths of programs and certificates, for the backup script and the restore test. */
 export function programSettings(cluster: Cluster, etcdctl = layoutOf(cluster).etcdctl): string {
-  const at = layoutOf(cluster)
+  const layout = layoutOf(cluster)
   const { mode } = cluster.tls
   return assignments({
-    etcd: at.etcd,
+    etcd: layout.etcd,
     etcdctl,
-    etcdutl: at.etcdutl,
-    ca: mode === 'off' ? '' : at.adminCa,
-    cert: mode === 'mutual' ? at.adminCert : '',
-    key: mode === 'mutual' ? at.adminKey : '',
-    server_cert: at.serverCert,
-    server_key: at.serverKey,
-    client_ca: at.clientCa,
+    etcdutl: layout.etcdutl,
+    ca: mode === 'off' ? '' : layout.adminCa,
+    cert: mode === 'mutual' ? layout.adminCert : '',
+    key: mode === 'mutual' ? layout.adminKey : '',
+    server_cert: layout.serverCert,
+    server_key: layout.serverKey,
+    client_ca: layout.clientCa,
   })
 }
 
@@ -96,31 +101,32 @@ export function assignments(values: Readonly<Record<string, string>>): string {
     .join('')
 }
 
-/** One word of the command, with the places that the script knows only when it runs. */
-function filledIn(word: string, secrets: string): string {
+/** Quotes one word of `copyWith`, and replaces its placeholders, such as `{file}`, with the script's values. */
+function quoteWithPlaceholders(word: string, secrets: string): string {
   const parts = word.split(/(\{file\}|\{name\}|\{secrets\})/).filter((part) => part !== '')
-  const places: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quote(secrets) }
-  return parts.length === 0 ? "''" : parts.map((part) => places[part] ?? quote(part)).join('')
+  const placeholders: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quote(secrets) }
+  return parts.length === 0 ? "''" : parts.map((part) => placeholders[part] ?? quote(part)).join('')
 }
 
 export function backupService(cluster: HostCluster): string {
-  const at = jobLayoutOf(cluster)
+  const layout = jobLayoutOf(cluster)
   const { everyS = 0 } = cluster.backup ?? {}
-  return serviceText(cluster, 'backup', [
-    `ExecStart=/bin/sh ${at.job} ${at.settings}`,
+  return backupServiceText(cluster, 'backup', [
+    `ExecStart=/bin/sh ${layout.job} ${layout.settings}`,
     '# A copy that hangs must not prevent the next backups.',
+    // At least an hour, the interval, and the time for a full database; at most a day.
     `TimeoutStartSec=${Math.min(86_400, Math.max(3600, everyS, secondsForQuota(cluster)))}s`,
     ...sandboxForCopies(cluster),
   ])
 }
 
-/** The settings of a unit that runs `copyWith`. */
+/** The sandbox settings of a unit that may run `copyWith`, the user's command that copies backups off the host. */
 export function sandboxForCopies(cluster: HostCluster): string[] {
   const { stateDir } = layoutOf(cluster)
   const { copyWith } = cluster.backup ?? {}
   const { data, wal } = cluster.paths
-  // `copyWith` may write to any mounted directory, so `strict` is impossible. Listing a network mount as writable would
-  // stop the backups whenever its server hangs.
+  // `copyWith` may write to any mounted directory, so `strict` is impossible. Nor can its target be listed in
+  // `ReadWritePaths`: if that is a network mount, backups would stop whenever its server hangs.
   const protection =
     copyWith === undefined
       ? ['ProtectSystem=strict']
@@ -132,16 +138,17 @@ export function sandboxForCopies(cluster: HostCluster): string[] {
   ]
 }
 
-/** An hour for etcd's default quota of 2 GiB, and more for a larger one. */
+/** The time that a backup of a full database may take: an hour for each 2 GiB of the largest quota. */
 function secondsForQuota({ nodes }: Cluster): number {
   const quotas = nodes.map(({ settings }) => quotaOf(settings['quota-backend-bytes']) ?? 0)
   return Math.ceil((3600 * Math.max(...quotas)) / 2 ** 31)
 }
 
 export function testService(cluster: Cluster): string {
-  const at = jobLayoutOf(cluster)
-  return serviceText(cluster, 'test of a backup', [
-    `ExecStart=/bin/sh ${at.test} ${at.settings} ''`,
+  const layout = jobLayoutOf(cluster)
+  return backupServiceText(cluster, 'test of a backup', [
+    // The empty argument selects the newest good backup.
+    `ExecStart=/bin/sh ${layout.test} ${layout.settings} ''`,
     'TimeoutStartSec=86400s',
     '# The member needs the memory of the host more than this test.',
     'MemoryMax=50%',
@@ -151,8 +158,11 @@ export function testService(cluster: Cluster): string {
   ])
 }
 
-/** The unit is not ordered after the member, whose start does not end without a quorum. */
-export function serviceText(cluster: Cluster, what: string, own: readonly string[]): string {
+/**
+ * Returns a oneshot unit for a job such as the backup or its test. It has no `After=` for the unit of etcd: without a
+ * quorum that unit never finishes starting, and the job would wait for it.
+ */
+export function backupServiceText(cluster: Cluster, what: string, serviceLines: readonly string[]): string {
   const { backup, name, service } = cluster
   return `${managedHeader(cluster)}
 [Unit]
@@ -163,7 +173,7 @@ RequiresMountsFor=${backup?.directory ?? ''}
 [Service]
 Type=oneshot
 StartLimitInterval=0
-${own.join('\n')}
+${serviceLines.join('\n')}
 UMask=0077
 # Programs of copyWith may need a home and a cache.
 CacheDirectory=${service.name}-backup
@@ -195,21 +205,23 @@ SystemCallArchitectures=native
 export function backupTimer(cluster: Cluster, node: Node): string {
   const { everyS = 0 } = cluster.backup ?? {}
   // A new cluster has no data worth saving in its first minute.
-  return timerText(cluster, node, { what: 'backup', firstS: Math.min(600, Math.floor(everyS / 10)), everyS })
+  return backupTimerText(cluster, node, { what: 'backup', firstS: Math.min(600, Math.floor(everyS / 10)), everyS })
 }
 
 export function testTimer(cluster: Cluster, node: Node): string {
   const { everyS = 0, testS = 0 } = cluster.backup ?? {}
-  // A host can test only after its first backup.
+  // `turnS` is how long after the first host this one runs a job. If its turn for the backup is later than its turn for
+  // the test, delay the test by the difference, because it needs a backup.
   const waitS = Math.max(0, turnS(cluster, node.name, everyS) - turnS(cluster, node.name, testS))
-  return timerText(cluster, node, { what: 'test of a backup', firstS: 3600 + waitS, everyS: testS })
+  return backupTimerText(cluster, node, { what: 'test of a backup', firstS: 3600 + waitS, everyS: testS })
 }
 
 /**
- * Returns a timer unit. The first host's first run comes soon, because the interval restarts at each boot and each change of the
- * settings. install-timers.sh sets the schedule that applies until the next boot.
+ * Returns a timer unit. The first host runs `firstS` after a boot, and the others follow, spread over the interval.
+ * That first run comes soon, because the interval restarts at each boot and each change of the settings.
+ * install-timers.sh sets the schedule that applies until the next boot.
  */
-export function timerText(
+export function backupTimerText(
   cluster: Cluster,
   node: Node,
   { what, firstS, everyS, accuracyS = 30 }: { what: string; firstS: number; everyS: number; accuracyS?: number },

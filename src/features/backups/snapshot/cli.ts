@@ -8,7 +8,7 @@ import { restoreHelp } from '../restore-help.ts'
 export function addSnapshot(root: Command, end: (code: ExitCode) => void): void {
   const snapshot = declareParent(root, 'snapshot', {
     group: 'Emergencies',
-    place: 20,
+    position: 20,
     summary: 'save, verify and restore snapshots',
   })
     .description('save, verify and restore snapshots')
@@ -26,5 +26,5 @@ export function addSnapshot(root: Command, end: (code: ExitCode) => void): void 
     .argument('<file>', 'local snapshot file')
     .option('--skip-hash-check', skipHashCheck)
     .option('--json', 'print one JSON object')
-    .action(async (file, options) => end(await (await import('./status.ts')).snapshotStatusOf(file, options)))
+    .action(async (file, options) => end(await (await import('./status.ts')).printSnapshotStatus(file, options)))
 }

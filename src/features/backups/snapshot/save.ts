@@ -18,6 +18,7 @@ export interface SavedSnapshotJson extends Omit<SavedSnapshot, 'revision'> {
   mayLackWrites?: true
 }
 
+/** Runs `snapshot save`. The file `-` means stdout. */
 export function snapshotSave(file: string, options: CommonOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     if (file === '-' && options.json === true) throw usageError('stdout cannot have both the snapshot and --json')
@@ -32,14 +33,16 @@ export function snapshotSave(file: string, options: CommonOptions): Promise<Exit
 
 function save(file: string, options: CommonOptions): Promise<ExitCode> {
   return withSession({ command: 'snapshot save', stdout: 'answer' }, options, async (session) => {
+    // Both branches exit with 4 (needs attention) if the member had no quorum (`mayLackWrites`), or if etcd's tool
+    // could not read the snapshot (`notRead`). A backup script then keeps its older snapshots.
     if (file === '-') {
       const { mayLackWrites, notRead } = await toStdout((temporary) => takeSnapshot(session, temporary))
       return mayLackWrites === true || notRead !== undefined ? exitCode.differs : exitCode.done
     }
+    // `resumes` continues an interrupted download into the same directory.
     const saved = await takeSnapshot(session, file, { resumes: true })
     const json: SavedSnapshotJson = { v: 1, type: 'snapshot', ...saved, revision: saved.revision ?? null }
     session.answer(`${options.json === true ? JSON.stringify(json) : text(saved)}\n`)
-    // Exit with 4 if the member had no quorum or may be damaged, so that a backup script keeps its older snapshots.
     return saved.mayLackWrites === true || saved.notRead !== undefined ? exitCode.differs : exitCode.done
   })
 }

@@ -19,7 +19,7 @@ export interface SnapshotStatusJson extends Omit<SnapshotStatus, 'hash'> {
 }
 
 /** Verifies a local snapshot, without connecting to hosts. */
-export function snapshotStatusOf(file: string, options: SnapshotStatusOptions): Promise<ExitCode> {
+export function printSnapshotStatus(file: string, options: SnapshotStatusOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const status = await whileReading(file, (onProgress) => snapshotStatus(file, { ...options, onProgress }))
     const json: SnapshotStatusJson = { v: 1, type: 'snapshot-status', ...status, hash: hexOf(status.hash) }

@@ -5,9 +5,11 @@ import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
 
 import { DeployError } from '#base/errors.ts'
+import { prepareSecretOutput } from '#base/secret-files.ts'
 
 /** Lets `save` write a temporary file first, so that the reader of stdout gets a verified snapshot or nothing. */
 export async function toStdout<T>(save: (file: string) => Promise<T>): Promise<T> {
+  prepareSecretOutput()
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-'))
   const file = join(folder, 'snapshot.db')
   try {

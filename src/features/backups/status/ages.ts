@@ -11,9 +11,9 @@ export interface BackupsStatus {
   /** The intervals `every` and `test` in the inventory. */
   everySeconds: number
   testSeconds: number | null
-  /** True if the newest is older than twice its interval. */
+  /** True if the newest backup is older than twice its interval. `copyDue` and `testDue` follow the same rule. */
   backupDue: boolean
-  /** False without `copyWith`. */
+  /** False without `copyWith`, the user's command that copies backups off the host. */
   copyDue: boolean
   testDue: boolean
 }
@@ -32,19 +32,22 @@ export function backupsStatus(facts: StatusFacts, backups: readonly BackupJson[]
   const { backup } = cluster
   if (backup === undefined) return null
   // Ignore the backups of earlier clusters, which do not have the current data.
-  const ofCluster = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
-  const own = ofCluster.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
+  const clusterBackups = backups.filter((each) => clusterId === undefined || each.clusterId === clusterId)
+  const usable = clusterBackups.filter(({ suspect, isFutureDated }) => suspect === null && !isFutureDated)
   const { everyS, testS } = backup
   const secondsSince = (time: string): number => Math.max(0, Math.round((now.getTime() - Date.parse(time)) / 1000))
   const { timer, settings } = jobLayoutOf(cluster)
-  /** The timers need time for the first backup. Without timers, `status` reports their installation as drift. */
+  /**
+   * A backup is overdue only if the timers have been installed for long enough, too. `status` reports missing timers as
+   * drift.
+   */
   const isDue = (ageS: number | undefined, intervalS: number, installed = timer): boolean =>
     Math.min(ageS ?? Infinity, installedForS(facts, installed) ?? 0) > 2 * intervalS
-  const newest = latest(own, ({ time }) => time)
-  const copied = latest(own, (each) => (each.copied === null ? null : each.time))
-  const tested = latest(ofCluster, (each) => each.tested)
-  const ageOf = (found: typeof newest): BackupAge | null =>
-    found === undefined ? null : { ...nameOf(found.backup), time: found.at, ageSeconds: secondsSince(found.at) }
+  const newest = latest(usable, ({ time }) => time)
+  const copied = latest(usable, (each) => (each.copied === null ? null : each.time))
+  const tested = latest(clusterBackups, (each) => each.tested)
+  const ageOf = (entry: typeof newest): BackupAge | null =>
+    entry === undefined ? null : { ...nameOf(entry.backup), time: entry.at, ageSeconds: secondsSince(entry.at) }
   const ages = { newest: ageOf(newest), copied: ageOf(copied), tested: ageOf(tested) }
   return {
     ...ages,
@@ -75,8 +78,8 @@ function latest(
 
 /** The longest time for which a host has had this file unchanged. */
 function installedForS({ observed, now }: StatusFacts, path: string): number | undefined {
-  const ages = reachedHosts(observed).flatMap(([, on]) => {
-    const file = on.files.get(path)
+  const ages = reachedHosts(observed).flatMap(([, hostState]) => {
+    const file = hostState.files.get(path)
     return file === undefined ? [] : [now.getTime() / 1000 - file.modifiedS]
   })
   return ages.length === 0 ? undefined : Math.max(...ages)

@@ -1,24 +1,26 @@
 import { suggest } from '#base/suggest.ts'
-import { listingOf, readBackupHosts, type BackupHost } from '#features/past/api.ts'
+import { backupListing, readBackupHosts, type BackupHost } from '#features/past/api.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
-import { unixSeconds, type Sample, type StatusSection } from '#session/status-section.ts'
+import { unixSeconds, type MetricSample, type StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
 import { ageText } from '#ui/units.ts'
 import { backupsStatus, type BackupsStatus } from './ages.ts'
 import { backupWarnings } from './warnings.ts'
 
+/** This section's keys in `status --json`. `backupsUnread` names the hosts whose backups could not be listed. */
 interface Json {
   backups: BackupsStatus | null
   backupsUnread?: string[]
   backupsOff?: true
 }
 
+/** The part of `status` that reports the backups. */
 export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
   readEarly: read,
   read,
   evaluate(facts, hosts = []) {
-    const { backups, unread } = listingOf(hosts)
+    const { backups, unread } = backupListing(hosts)
     const json = {
       backups: unread.length === hosts.length ? null : backupsStatus(facts, backups),
       ...(facts.cluster.noBackup === 'off' && { backupsOff: true as const }),
@@ -29,7 +31,7 @@ export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
   needsAttention: ({ backups }) => backups !== null && (backups.backupDue || backups.copyDue || backups.testDue),
   lines: oldBackups,
   summary,
-  // After `down`, the hosts may still have backups.
+  // The advice if there is no cluster. After `down`, the hosts may still have backups to restore.
   insteadOfUp({ backups, backupsUnread }) {
     const empty = `for an empty cluster: ${suggest`up`}`
     if (backups?.newest) return `to restore the newest backup: ${suggest`snapshot restore --latest`}; ${empty}`
@@ -43,8 +45,9 @@ export const backupsSection: StatusSection<Json, BackupHost[] | undefined> = {
         backups === null
           ? []
           : Object.entries({ saved: backups.newest, copied: backups.copied, tested: backups.tested }).flatMap(
-              ([kind, found]): Sample[] =>
-                found === null && backupsUnread ? [] : [[{ kind }, found === null ? 0 : unixSeconds(found.time)]],
+              ([kind, age]): MetricSample[] =>
+                // Report 0 for "never" only if all hosts were read.
+                age === null && backupsUnread ? [] : [[{ kind }, age === null ? 0 : unixSeconds(age.time)]],
             ),
     },
   ],

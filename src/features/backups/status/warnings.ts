@@ -1,7 +1,7 @@
 import { warningOf } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
-import { listingWarnings, newestFirst, type BackupHost, type ListedHost } from '#features/past/api.ts'
+import { listingWarnings, newestBackupsFirst, type BackupHost, type ListedHost } from '#features/past/api.ts'
 import type { Backup } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { reached, reachedHosts } from '#observe/state.ts'
@@ -11,47 +11,55 @@ import { jobLayoutOf } from '../job/layout.ts'
 import { backupObstacles } from '../obstacles.ts'
 import { lowSpaceProblems } from '../stored/backup-space.ts'
 
-/** The problems of the backups on each host, and of the disks that they may share with the data. */
+/** The warnings of `status` about the backups on each host, and about the disks that they may share with the data. */
 export function backupWarnings(facts: StatusFacts, backupHosts: readonly BackupHost[]): StatusWarning[] {
   const { cluster, clusterId } = facts
   const { backup, service } = cluster
-  const listed = backupHosts.filter((host) => 'backups' in host)
-  // Before `up` or `adopt` has installed the job, neither the space nor a unit with its name says anything about it.
-  const withJob = listed.filter(({ host }) => reached(facts.observed, host)?.files.has(jobLayoutOf(cluster).settings))
-  const each = (check: (backup: Backup, host: ListedHost) => Problem[], hosts = listed): Problem[] =>
+  const listedHosts = backupHosts.filter((host) => 'backups' in host)
+  // The hosts on which the backup job is installed. On the others, low disk space or a failed unit of the same name
+  // says nothing about backups.
+  const withJob = listedHosts.filter(({ host }) =>
+    reached(facts.observed, host)?.files.has(jobLayoutOf(cluster).settings),
+  )
+  const onEachHost = (check: (backup: Backup, host: ListedHost) => Problem[], hosts = listedHosts): Problem[] =>
     backup === undefined ? [] : hosts.flatMap((host) => check(backup, host))
-  const good = listed
+  const goodBackups = listedHosts
     .flatMap(({ backups }) => backups)
     .filter((one) => one.suspect === null && (clusterId === undefined || one.clusterId === clusterId))
-  const failed = (job: Job): Problem[] => withJob.flatMap((host) => failedRun(service.name, job, host))
+  const failedRuns = (job: Job): Problem[] => withJob.flatMap((host) => failedRun(service.name, job, host))
   return [
-    ...rated('error', differingMembers(facts, listed)),
+    ...withSeverity('error', differingMembers(facts, listedHosts)),
     ...backupObstacles(cluster, facts.observed).map((obstacle) => ({ ...obstacle, severity: 'attention' as const })),
-    ...rated('attention', [
+    ...withSeverity('attention', [
       ...listingWarnings(backupHosts.filter((host) => 'notListed' in host)),
-      ...each(unwritableDirectory, withJob),
+      ...onEachHost(unwritableDirectory, withJob),
       ...withJob.flatMap((host) => stoppedTimers(facts, host)),
-      ...each(lowSpaceProblems, withJob),
-      ...each((desired, host) => unusable(desired, host, clusterId)),
+      ...onEachHost(lowSpaceProblems, withJob),
+      ...onEachHost((desired, host) => suspectOrUncopied(desired, host, clusterId)),
       ...fullDisks(facts, withJob),
       ...missingSecrets(facts),
     ]),
-    // A job that has worked may succeed again, or on another host, before its last result is too old.
-    ...rated(
-      good.length > 0 && failed('backup').length < cluster.nodes.length ? 'note' : 'attention',
-      failed('backup'),
+    // A failed backup is only a note while a good backup exists and not all hosts fail: the job may succeed again
+    // before that backup is too old. Likewise a failed restore test, if an earlier test has succeeded.
+    ...withSeverity(
+      goodBackups.length > 0 && failedRuns('backup').length < cluster.nodes.length ? 'note' : 'attention',
+      failedRuns('backup'),
     ),
-    ...rated(good.some(({ tested }) => tested !== null) ? 'note' : 'attention', failed('test')),
-    // These files do not count as recent backups, so they cannot hide that one is missing.
-    ...rated('note', [...listingWarnings(listed), ...each(futureDates)]),
+    ...withSeverity(goodBackups.some(({ tested }) => tested !== null) ? 'note' : 'attention', failedRuns('test')),
+    // Unreadable or future-dated files are only notes: they do not count as recent backups, so they cannot hide a
+    // missing one.
+    ...withSeverity('note', [...listingWarnings(listedHosts), ...onEachHost(futureDates)]),
   ]
 }
 
-function rated(severity: Severity, problems: readonly Problem[]): StatusWarning[] {
+function withSeverity(severity: Severity, problems: readonly Problem[]): StatusWarning[] {
   return problems.map(({ error }) => ({ ...warningOf(error), severity }))
 }
 
-/** The last run of each host counts, unless the member was replaced since, or a later backup has confirmed its data. */
+/**
+ * The backup job also compares the members' data. Reports the members that differed in the last backup of any host,
+ * unless the member was replaced since, or a later backup has confirmed its data.
+ */
 function differingMembers({ cluster, clusterId, observed }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
   const latestFirst = listed
     .flatMap(({ backups }) => backups)
@@ -59,30 +67,42 @@ function differingMembers({ cluster, clusterId, observed }: StatusFacts, listed:
     .toSorted((one, other) => Date.parse(other.time) - Date.parse(one.time))
   const lastRuns = listed.flatMap(({ host }) => latestFirst.find((backup) => backup.host === host) ?? [])
   return cluster.nodes.flatMap(({ name }) => {
-    const proof = latestFirst.find((backup) => lastRuns.includes(backup) && backup.differingMembers?.includes(name))
-    if (proof === undefined) return []
-    const isLater = (time = ''): boolean => Date.parse(time) > Date.parse(proof.time)
+    const reportingBackup = latestFirst.find(
+      (backup) => lastRuns.includes(backup) && backup.differingMembers?.includes(name),
+    )
+    if (reportingBackup === undefined) return []
+    const isLater = (time = ''): boolean => Date.parse(time) > Date.parse(reportingBackup.time)
     const isConfirmed = latestFirst.some(
       ({ time, member, comparedWith }) =>
         isLater(time) && comparedWith !== null && [member, comparedWith].includes(name),
     )
+    // `formedAt` is when the host got its member. If that is after the backup, the member was replaced.
     if (isConfirmed || isLater(reached(observed, name)?.formed?.formedAt)) return []
     return warningOn(name, {
       code: 'backup-found-difference',
-      message: `its data differs from that of other members, as the backup ${proof.name} has found`,
+      message: `its data differs from that of other members, as the backup ${reportingBackup.name} has found`,
       next: [
         `find the damaged member, and how to repair it: ${suggest`status --deep`}`,
-        `after the repair, compare them again: ${suggest`backup now --on ${proof.host}`}`,
+        `after the repair, compare them again: ${suggest`backup now --on ${reportingBackup.host}`}`,
       ],
     })
   })
 }
 
-function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId: string | undefined): Problem[] {
-  const own = newestFirst(backups).filter((backup) => clusterId === undefined || backup.clusterId === clusterId)
-  const [newest] = own
+/**
+ * Reports a newest backup that may have damaged data, and one that the user's `copyWith` command has failed to copy.
+ */
+function suspectOrUncopied(
+  { copyWith }: Backup,
+  { host, backups }: ListedHost,
+  clusterId: string | undefined,
+): Problem[] {
+  const clusterBackups = newestBackupsFirst(backups).filter(
+    (backup) => clusterId === undefined || backup.clusterId === clusterId,
+  )
+  const [newest] = clusterBackups
   // Until the first backup after a restore, the last one before it shows whether the copies work.
-  const recent = own.length > 0 ? own : newestFirst(backups).slice(0, 1)
+  const recent = clusterBackups.length > 0 ? clusterBackups : newestBackupsFirst(backups).slice(0, 1)
   const uncopied = recent.find(({ copyFailed, suspect }) => copyFailed && suspect === null)
   const again = suggest`backup now --on ${host}`
   const problems: Problem[] = []
@@ -104,12 +124,15 @@ function unusable({ copyWith }: Backup, { host, backups }: ListedHost, clusterId
   return problems
 }
 
-/** An operation continues without a secret that it cannot read. `status` reads none, so this is not among the drift. */
+/**
+ * Reports the `backup.secrets` that a host lacks, which happens if a command could not read one and skipped it. The
+ * comparison of `status` with the inventory does not find these, as it reads no secrets.
+ */
 function missingSecrets({ cluster, observed }: StatusFacts): Problem[] {
-  const at = jobLayoutOf(cluster)
+  const layout = jobLayoutOf(cluster)
   return reachedHosts(observed).flatMap(([host, { files }]) => {
-    const missing = Object.keys(cluster.backup?.secrets ?? {}).filter((name) => !files.has(`${at.secrets}/${name}`))
-    if (missing.length === 0 || !files.has(at.settings)) return []
+    const missing = Object.keys(cluster.backup?.secrets ?? {}).filter((name) => !files.has(`${layout.secrets}/${name}`))
+    if (missing.length === 0 || !files.has(layout.settings)) return []
     return warningOn(host, {
       code: 'backup-secret-missing',
       message: `copyWith lacks these values of backup.secrets: ${missing.join(', ')}`,
@@ -118,13 +141,18 @@ function missingSecrets({ cluster, observed }: StatusFacts): Problem[] {
   })
 }
 
-/** The member stops if it cannot create its next log file. */
+/**
+ * Warns of disks without room for two more files of the write-ahead log, because the member stops if it cannot create
+ * the next one. A disk that also has the backups is reported by `lowSpaceProblems`.
+ */
 function fullDisks({ cluster, observed }: StatusFacts, listed: readonly ListedHost[]): Problem[] {
-  const named = listed.filter(({ disk }) => disk?.isShared && disk.freeBytes < twoLogFiles).map(({ host }) => host)
-  return reachedHosts(observed).flatMap(([host, on]) => {
+  const alreadyReported = listed
+    .filter(({ disk }) => disk?.isShared && disk.freeBytes < twoLogFiles)
+    .map(({ host }) => host)
+  return reachedHosts(observed).flatMap(([host, hostState]) => {
     const { data, wal = data } = clusterOn(cluster, host).paths
-    const full = [data, wal].find((path) => 1024 * (on.space.get(path)?.freeKiB ?? Infinity) < twoLogFiles)
-    if (full === undefined || on.process === undefined || named.includes(host)) return []
+    const full = [data, wal].find((path) => 1024 * (hostState.space.get(path)?.freeKiB ?? Infinity) < twoLogFiles)
+    if (full === undefined || hostState.process === undefined || alreadyReported.includes(host)) return []
     return warningOn(host, {
       message: `the member will stop if the disk of ${full} fills up: less than ${bytesText(twoLogFiles)} are free`,
     })

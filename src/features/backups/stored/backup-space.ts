@@ -1,6 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
-import { listingWarnings, newestFirst, readBackupHosts, type ListedHost } from '#features/past/api.ts'
+import { listingWarnings, newestBackupsFirst, readBackupHosts, type ListedHost } from '#features/past/api.ts'
 import type { Backup } from '#inventory/model.ts'
 import type { Session } from '#session/session.ts'
 import { countText, bytesText } from '#ui/units.ts'
@@ -15,6 +15,7 @@ export async function checkBackupSpace(
   return [...listingWarnings(hosts), ...hosts.flatMap((host) => ('disk' in host ? keepProblems(backup, host) : []))]
 }
 
+/** Warns if a host's disk has no room for all backups that `backup.keep` asks for. */
 export function keepProblems(backup: Backup, listed: ListedHost): Problem[] {
   const { keep, directory } = backup
   if (listed.disk === undefined)
@@ -22,21 +23,22 @@ export function keepProblems(backup: Backup, listed: ListedHost): Problem[] {
   // Without `backup` in the inventory, the user expects no number of backups.
   if (backup.isDefault === true) return lowSpaceProblems(backup, listed)
   const { freeBytes, reserveBytes, databaseBytes, isShared, totalBytes = 0 } = listed.disk
+  // The job leaves `reserveBytes` free, and also a fifth of the file system.
   const fifthBytes = totalBytes / 5
   const count = keep.last + keep.daily + keep.weekly
   const availableBytes = freeBytes + usedBytes(listed)
-  // As in `leave_fifth`, the backups may always take a hundredth of the file system.
+  // That fifth never limits the backups to less than a hundredth of the file system, as in the job's `leave_fifth`.
   const besideFifth = Math.max(availableBytes - fifthBytes, totalBytes / 100)
-  const roomBytes = Math.max(0, Math.min(availableBytes - reserveBytes, besideFifth))
+  const usableBytes = Math.max(0, Math.min(availableBytes - reserveBytes, besideFifth))
   // Count one more backup, because a new one is saved before the oldest is deleted.
-  if (roomBytes >= (count + 1) * databaseBytes && roomBytes > 0) return []
-  const fitting = Math.min(count - 1, Math.floor(roomBytes / Math.max(1, databaseBytes)))
+  if (usableBytes >= (count + 1) * databaseBytes && usableBytes > 0) return []
+  const fitting = Math.min(count - 1, Math.floor(usableBytes / Math.max(1, databaseBytes)))
   const forEtcd = isShared ? ` beside the ${bytesText(reserveBytes)} that stay free for etcd` : ''
   const beside = fifthBytes > reserveBytes ? ' beside the fifth of its file system that stays free' : forEtcd
   return [
     warningOn(listed.host, {
       message: `backup.keep asks for up to ${countText(count, 'backup')} of ${bytesText(databaseBytes)}, but ${directory} has room for ${fitting}${beside}${journalText(listed)}`,
-      next: moreRoom(),
+      next: freeSpaceAdvice(),
     }),
   ]
 }
@@ -45,6 +47,7 @@ export function keepProblems(backup: Backup, listed: ListedHost): Problem[] {
 export function lowSpaceProblems({ directory, isDefault }: Backup, listed: ListedHost): Problem[] {
   if (listed.disk === undefined) return []
   const { freeBytes, reserveBytes, databaseBytes, isShared } = listed.disk
+  // The job may delete older default backups to make room, as the inventory has not asked for them.
   const spareBytes = isDefault === true ? olderBytes(listed) : 0
   if (freeBytes + spareBytes >= reserveBytes + databaseBytes) return []
   const disk = isShared ? `the disk of etcd's data and the backups` : 'the disk of the backups'
@@ -54,7 +57,7 @@ export function lowSpaceProblems({ directory, isDefault }: Backup, listed: Liste
     warningOn(listed.host, {
       message: `only ${bytesText(freeBytes)} are free on ${disk}, and ${needs} ${bytesText(reserveBytes + databaseBytes)}; ${used}`,
       next: [
-        moreRoom(),
+        freeSpaceAdvice(),
         ...(olderBytes(listed) > 0
           ? [`to give up the oldest backups now: ${suggest`backup now --on ${listed.host}`}`]
           : []),
@@ -63,7 +66,7 @@ export function lowSpaceProblems({ directory, isDefault }: Backup, listed: Liste
   ]
 }
 
-function moreRoom(): string {
+function freeSpaceAdvice(): string {
   return `free space, or make the disk larger; or lower backup.keep, or set backup.directory to another disk, then: ${suggest`up`}`
 }
 
@@ -71,10 +74,10 @@ function journalText({ disk }: ListedHost): string {
   return disk?.journalBytes === undefined ? '' : `; the journal takes ${bytesText(disk.journalBytes)}`
 }
 
-/** The newest backup of each cluster ID always stays. */
+/** The size of the backups that could be deleted: all but the newest of each cluster ID. */
 function olderBytes({ backups }: ListedHost): number {
-  const ofClusters = [...Map.groupBy(newestFirst(backups), ({ clusterId }) => clusterId).values()]
-  return usedBytes({ backups: ofClusters.flatMap((own) => own.slice(1)) })
+  const byCluster = [...Map.groupBy(newestBackupsFirst(backups), ({ clusterId }) => clusterId).values()]
+  return usedBytes({ backups: byCluster.flatMap((group) => group.slice(1)) })
 }
 
 function usedBytes({ backups }: Pick<ListedHost, 'backups'>): number {

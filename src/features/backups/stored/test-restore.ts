@@ -7,7 +7,7 @@ import { runScript, type ScriptResult } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import { task, type OnProgress } from '#engine/task.ts'
 import { minorSeries } from '#etcd/releases/versions.ts'
-import { keysHashOf } from '#etcd/snapshot/snapshot-status.ts'
+import { readKeysHash } from '#etcd/snapshot/snapshot-status.ts'
 import type { FilePut } from '#host/host.ts'
 import { makeThrowawayRoot } from '#pki/throwaway-root.ts'
 import type { Session } from '#session/session.ts'
@@ -15,17 +15,20 @@ import { missingPrograms } from '#session/stages/missing-programs.ts'
 import { programSettings, restoreTest, assignments } from '../job/texts.ts'
 
 /**
- * The snapshot to test is a file on the host or a file to upload. `local` is a copy on the controller, with which the
- * test does not depend on the backup's description.
+ * The snapshot to test: a file on the host, or a file to upload. `local` is a copy of the host's file on the
+ * controller. With it, the expected hash is computed from the file itself instead of taken from the backup's
+ * description.
  */
-export type Tested = { host: string; path: string; local?: string } | { host: string; upload: FilePut['content'] }
+export type SnapshotToTest =
+  | { host: string; path: string; local?: string }
+  | { host: string; upload: FilePut['content'] }
 
 /** The host cannot run the test or compare the keys. The file may be good. */
 class CannotTest extends DeployError {}
 
 /** Restores a snapshot into a throwaway etcd on a host, compares all keys and values, and describes the result. */
-export async function testRestore(session: Session, tested: Tested): Promise<string> {
-  const { host } = tested
+export async function testRestore(session: Session, target: SnapshotToTest): Promise<string> {
+  const { host } = target
   const what = `test the restore on ${host}`
   const tried = 'restore it into a new etcd on this host'
   const cannotTest = (cause: string): CannotTest =>
@@ -37,15 +40,15 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
       next: 'fix that, then run the same command again; a restore does not need this test',
     })
   return task(session.emit, { id: 'restore-test', what }, async (onProgress) => {
-    const { code, stdout, stderr } = await runTest(session, tested, { what, onProgress }).catch((error: unknown) => {
+    const { code, stdout, stderr } = await runTest(session, target, { what, onProgress }).catch((error: unknown) => {
       throw session.signal.aborted || !(error instanceof DeployError) ? error : cannotTest(error.message)
     })
     const result = /^tested .*/m.exec(stdout)?.[0]
     // The host knows an upload only by the name of its copy, which the user has never seen.
     if (code === 0 && result !== undefined)
-      return 'upload' in tested ? result.replace('snapshot.db', 'the snapshot') : result
+      return 'upload' in target ? result.replace('snapshot.db', 'the snapshot') : result
     const cause = /^(?:test failed|cannot test): (.*)/m.exec(stderr)?.[1] ?? stderr.trim()
-    if (code !== badFile) throw cannotTest(cause)
+    if (code !== exitBadFile) throw cannotTest(cause)
     throw new DeployError({
       host,
       message: 'the snapshot could not be restored in a test',
@@ -56,10 +59,13 @@ export async function testRestore(session: Session, tested: Tested): Promise<str
   })
 }
 
-/** Throws only for a bad file: a host that cannot test must not keep a cluster from coming back. Returns false then. */
-export async function testBeforeRestore(session: Session, tested: Tested): Promise<boolean> {
+/**
+ * Like `testRestore`, but throws only for a bad file. If the host cannot run the test, this warns and returns false,
+ * because that must not prevent the restore.
+ */
+export async function testBeforeRestore(session: Session, target: SnapshotToTest): Promise<boolean> {
   try {
-    session.emit({ type: 'note', message: await testRestore(session, tested) })
+    session.emit({ type: 'note', message: await testRestore(session, target) })
     return true
   } catch (error) {
     if (!(error instanceof CannotTest)) throw error
@@ -68,7 +74,7 @@ export async function testBeforeRestore(session: Session, tested: Tested): Promi
   }
 }
 
-/** `work`: a directory for its copy. */
+/** A database file on a host. `work` is a directory for a temporary copy of it. */
 export interface DatabaseOnHost {
   host: string
   path: string
@@ -84,7 +90,7 @@ export function hashDatabase(
 ): Promise<{ hash: number; compacted: number; keys: number }> {
   const what = `hash the keys of ${host}`
   return task(session.emit, { id: `hash-${host}`, what }, async (onProgress) => {
-    const program = { text: hashing, settings: { revision: String(revision), compact_at: String(compactAt), work } }
+    const program = { text: hashScript, settings: { revision: String(revision), compact_at: String(compactAt), work } }
     const result = await runTest(session, { host, path }, { what, onProgress }, program)
     const [, hash, compacted, keys] = /^(\d+) (\d+) (\d+)$/m.exec(result.stdout) ?? []
     if (result.code !== 0 || hash === undefined) throw new DeployError(scriptFailure(host, what, result))
@@ -92,54 +98,65 @@ export function hashDatabase(
   })
 }
 
-const hashing = shellFile(import.meta.url, './hash-database.sh')
+const hashScript = shellFile(import.meta.url, './hash-database.sh')
 
-/** The exit code of test.sh. */
-const badFile = 65
+/** The exit code with which test.sh reports a bad snapshot. */
+const exitBadFile = 65
 
+/**
+ * Uploads a script with its settings, throwaway certificates and any missing etcd programs, and runs it on a snapshot.
+ * By default, the script is the restore test.
+ */
 export async function runTest(
   session: Session,
-  tested: Tested,
+  target: SnapshotToTest,
   step: { what: string; onProgress: OnProgress },
   program = { text: restoreTest(session.cluster), settings: {} },
 ): Promise<ScriptResult> {
   const { cluster, connections, signal } = session
-  const { host } = tested
-  const programs = await missingPrograms(session, host, folder)
-  const paths = Object.fromEntries(programs.map(({ path }) => [path.slice(folder.length + 1), path]))
-  const ofBackups = 'path' in tested ? { directory: cluster.backup?.directory ?? '' } : {}
-  const settings = { ...paths, ...certificatePaths, ...ofBackups, ...(await reference(tested)), ...program.settings }
+  const { host } = target
+  const binaries = await missingPrograms(session, host, folder)
+  const binaryPaths = Object.fromEntries(binaries.map(({ path }) => [path.slice(folder.length + 1), path]))
+  const backupDirectory = 'path' in target ? { directory: cluster.backup?.directory ?? '' } : {}
+  const settings = {
+    ...binaryPaths,
+    ...certificatePaths,
+    ...backupDirectory,
+    ...(await readReferenceFacts(target)),
+    ...program.settings,
+  }
   const files = [
-    secret('test.sh', program.text),
-    secret('settings', programSettings(cluster) + assignments(settings)),
+    privateFile('test.sh', program.text),
+    privateFile('settings', programSettings(cluster) + assignments(settings)),
     ...(await certificates()),
-    ...programs,
+    ...binaries,
   ]
-  if ('upload' in tested) files.push({ ...secret('snapshot.db', ''), content: tested.upload })
-  const uploadedKiB = 'upload' in tested && tested.upload.kind === 'file' ? tested.upload.size / 1024 : undefined
+  if ('upload' in target) files.push({ ...privateFile('snapshot.db', ''), content: target.upload })
+  const uploadedKiB = 'upload' in target && target.upload.kind === 'file' ? target.upload.size / 1024 : undefined
+  // An upload needs free space for three times its size, and 256 MiB more.
   const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
-  const args = [folder, 'path' in tested ? tested.path : `${folder}/snapshot.db`, String(neededKiB)]
+  const args = [folder, 'path' in target ? target.path : `${folder}/snapshot.db`, String(neededKiB)]
   // The script has its own limits, which grow with the file.
   return runScript(
     hostOf(connections, host),
-    { text: run, args, files },
+    { text: launcherScript, args, files },
     { ...step, signal, timeoutMs: 24 * 3_600_000 },
   )
 }
 
-/** The facts about the file with which the host compares the restored data. */
-async function reference(tested: Tested): Promise<Record<string, string>> {
-  const local = 'path' in tested ? tested.local : tested.upload.kind === 'file' ? tested.upload.path : undefined
-  const found = local === undefined ? undefined : await keysHashOf(local)
-  if (found === undefined) return {}
-  const { hash, clusterVersion } = found
+/** Computes the hash that the restored keys must have, if the controller has the file and can read it. */
+async function readReferenceFacts(target: SnapshotToTest): Promise<Record<string, string>> {
+  const local = 'path' in target ? target.local : target.upload.kind === 'file' ? target.upload.path : undefined
+  const fileFacts = local === undefined ? undefined : await readKeysHash(local)
+  if (fileFacts === undefined) return {}
+  const { hash, clusterVersion } = fileFacts
   return { file_hash: String(hash), file_release: clusterVersion === null ? '' : minorSeries(clusterVersion) }
 }
 
 /** The test uses a disk, as a snapshot may not fit in memory. It avoids /var/tmp, where some hosts run no programs. */
 const folder = '/var/lib/etcd-deploy-test'
 
-function secret(name: string, text: string): FilePut {
+function privateFile(name: string, text: string): FilePut {
   const content = bytesContent(Buffer.from(text))
   return { path: `${folder}/${name}`, mode: 0o600, owner: 'root', group: 'root', content }
 }
@@ -149,10 +166,15 @@ function secret(name: string, text: string): FilePut {
  */
 async function certificates(): Promise<FilePut[]> {
   const root = await makeThrowawayRoot()
-  return [secret('ca.crt', root.ca), secret('test.crt', root.certificate), secret('test.key', root.key.reveal())]
+  return [
+    privateFile('ca.crt', root.ca),
+    privateFile('test.crt', root.certificate),
+    privateFile('test.key', root.key.reveal()),
+  ]
 }
 
-const [certificate, key] = [`${folder}/test.crt`, `${folder}/test.key`]
+const certificate = `${folder}/test.crt`
+const key = `${folder}/test.key`
 const certificatePaths = {
   cert: certificate,
   key,
@@ -161,4 +183,4 @@ const certificatePaths = {
   client_ca: `${folder}/ca.crt`,
 }
 
-const run = shellFile(import.meta.url, './run-test.sh')
+const launcherScript = shellFile(import.meta.url, './run-test.sh')

@@ -2,14 +2,19 @@ import { Option, type Command } from '@commander-js/extra-typings'
 
 import type { ExitCode } from '#base/errors.ts'
 import { revocationReasons, type RevocationReason } from '#pki/revocation/reasons.ts'
-import { acceptNewHostKeys, withInventoryOptions, verbose, withFile } from '#session/command-options.ts'
+import { acceptNewHostKeys, allowDowntime, withInventoryOptions, verbose, withFile } from '#session/command-options.ts'
 import { declareCommand, declareParent } from '#session/declare-command.ts'
 import { addSignerCommands } from '../signer/cli.ts'
 
+/**
+ * Adds `certs` and its subcommands. The lists of strings are the examples in the help. `CommandTraits` explains the
+ * other keys: a command of the kind `renews` must work without one host, `needs: 'the inventory'` marks one that works
+ * without any, and `connectMs` limits the wait for a host that is switched off.
+ */
 export function addCerts(root: Command, end: (code: ExitCode) => void): void {
   const certs = declareParent(root, 'certs', {
     group: 'Operate',
-    place: 70,
+    position: 70,
     summary: 'list, issue, export and revoke certificates; import a CA',
   }).description('list, issue, export and revoke certificates; import a CA; request them from your own')
 
@@ -18,7 +23,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     .description('list every certificate in pki/, on the disks of the hosts, and presented by the members')
     .argument('[inventory]', 'inventory file')
     .option('--json', 'print one JSON object')
-    .option('--all', 'include replaced certificates')
+    .option('--all', 'include replaced certificates that are no longer valid')
     .option('--wide', 'also show the subject, key, start, serial number and names of each, as in a pipe')
     .option('--local', 'list only the certificates in pki/, without connecting to the hosts')
     .option('-v, --verbose', verbose)
@@ -57,15 +62,22 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
     )
     .action(async (name, options) => end(await (await import('./export.ts')).certsExport(name, options)))
 
+  // Controllers may share `pki/` through the hosts. With `required`, this command fails if it cannot fetch that copy.
   const revoke = declareCommand(certs, 'revoke', { kind: 'renews', sharedState: 'required', connectMs: 10_000 })
-  withInventoryOptions(revoke, ['certs revoke backup --reason keyCompromise', 'certs revoke 5F2A…'])
-    .description('revoke a certificate; members then reject it for new connections')
+  withInventoryOptions(revoke, [
+    'certs revoke backup --reason keyCompromise',
+    'certs revoke backup --previous',
+    'certs revoke 5F2A…',
+  ])
+    .description('revoke a certificate, and restart the members that may have connections with it')
     .argument('<name-or-serial>', 'name of a client or member, or the serial number of one certificate')
     .addOption(
       new Option('--reason <reason>', 'reason in the revocation list')
         .choices(Object.keys(revocationReasons) as RevocationReason[])
         .default('unspecified' as const),
     )
+    .option('--previous', 'revoke only the replaced certificates of this name, and keep the current one')
+    .option('--allow-downtime', allowDowntime)
     .option('--json', 'print JSON, one object in each line')
     .option('-v, --verbose', verbose)
     .option('--accept-new-host-keys', acceptNewHostKeys)

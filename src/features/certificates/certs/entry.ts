@@ -15,10 +15,18 @@ export interface ObservedCertificate {
 
 /**
  * A CA is `issuing`, `trusted` by hosts without signing new certificates, or `imported` and not in use yet. The newest
- * certificate of a member or client is `current`. Replaced certificates and CAs are `former`. `unknown` ones are on
- * hosts, but not in `pki/`.
+ * certificate of a member or client is `current`. One that was replaced, or whose member has left, is `previous` while
+ * members accept it, and then `former`, like a replaced CA. `unknown` ones are on hosts, but not in `pki/`.
  */
-export type CertificateState = 'issuing' | 'trusted' | 'imported' | 'current' | 'former' | 'revoked' | 'unknown'
+export type CertificateState =
+  | 'issuing'
+  | 'trusted'
+  | 'imported'
+  | 'current'
+  | 'previous'
+  | 'former'
+  | 'revoked'
+  | 'unknown'
 
 /** A certificate, and the copies that hosts have or serve. */
 export interface CertificateEntry {

@@ -3,16 +3,15 @@ import { resolve } from 'node:path'
 
 import { writeFiles } from '#base/durable-files.ts'
 import { exitCode, refusedError, usageError, type ExitCode } from '#base/errors.ts'
+import { isStream, printSecret, writeSecretToStream } from '#base/secret-files.ts'
 import { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
 import { refuseReserved } from '#desired/client-certificate.ts'
 import { noteExported } from '#pki/certificate-at-client.ts'
-import { handoutFiles, newestOf, type HandoutFile } from '#pki/client-files.ts'
-import { makePkcs12 } from '#pki/encoding/make-pkcs12.ts'
+import { handoutFiles, newestClientLeaf, type HandoutFile } from '#pki/client-files.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { needStore, withLocalSession, type LocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
-import { ignoreKey } from '../ignore-key.ts'
 import { confirmOverwrite, writeClientFiles } from '../issue-client.ts'
 import { secretOption } from './options.ts'
 
@@ -26,7 +25,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
   return withLocalSession(options, async (session) => {
     refuseReserved(name)
     const store = needStore(session)
-    const leaf = newestOf(store, name)
+    const leaf = newestClientLeaf(store, name)
     if (leaf === undefined) {
       const next = [
         ...(session.cluster.state === undefined ? [] : [`if a colleague has issued it: ${suggest`state fetch`}`]),
@@ -51,7 +50,7 @@ export function certsExport(name: string, options: ExportOptions): Promise<ExitC
 async function exportPem(session: LocalSession, store: PkiStore, leaf: StoredLeaf, { out }: ExportOptions) {
   const directory = resolve(out ?? leaf.name)
   await confirmOverwrite(session, store, directory, leaf.name)
-  await writeClientFiles(session, store, leaf, directory)
+  await writeClientFiles(store, leaf, directory)
   session.printNote(`${directory}: ca.crt, ${leaf.name}.crt and ${leaf.name}.key`)
 }
 
@@ -63,22 +62,23 @@ async function exportPkcs12(session: LocalSession, store: PkiStore, leaf: Stored
     twice: true,
   })
   if (password.reveal() === '') throw usageError('the password is empty')
+  const { makePkcs12 } = await import('#pki/encoding/make-pkcs12.ts')
   const content = await makePkcs12(leaf, store.clientTrust(), { name: leaf.name, password })
   await replaceIfAllowed(session, file, content)
 }
 
 async function exportSecret(session: LocalSession, store: PkiStore, leaf: StoredLeaf, { out }: ExportOptions) {
   const yaml = secretYaml(leaf.name, handoutFiles(store, leaf))
-  if (out === undefined) process.stdout.write(yaml.reveal())
+  if (out === undefined) printSecret(yaml)
   else await replaceIfAllowed(session, resolve(out), yaml)
 }
 
 async function replaceIfAllowed({ ask, printNote }: LocalSession, path: string, content: Secret | Secret<Uint8Array>) {
+  if (isStream(path)) return writeSecretToStream(path, content)
   if (existsSync(path) && !(await ask.confirm(`${path} already exists. Overwrite it?`, '--yes'))) {
     throw refusedError({ message: `nothing was written: ${path} already exists` })
   }
-  ignoreKey(path, printNote)
-  writeFiles([{ path, content, mode: 0o600 }])
+  writeFiles([{ path, content }])
   printNote(`${path}: certificate, key and the CA to trust`)
 }
 

@@ -18,6 +18,10 @@ export interface ImportOptions extends CommonOptions {
   passphrase?: string
 }
 
+/**
+ * Imports another tool's CA with its key. It becomes the first CA of a new `pki/`, the renewed certificate of a known
+ * CA, or the target of the next CA rotation.
+ */
 export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
   return withLocalSession({ ...options, changes: 'certs import-ca' }, async (session) => {
     const { cluster, printNote, store } = session
@@ -30,13 +34,14 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     )
     const { fingerprint } = ca.certificate
     const isKnown = store?.authorities.some(({ certificate }) => certificate.fingerprint === fingerprint) === true
-    // The cluster may already use a known CA.
+    // Skip the check for a known CA, which the cluster may already use.
     if (!isKnown) refuseUnfitCa(cluster, ca.certificate, store?.flaws)
     const leftOut = namesLeftOut(cluster, ca.certificate)
     if (leftOut.length > 0)
       printNote(
         `the CA does not allow ${leftOut.join(', ')}: certificates of members omit these names, which etcd does not need`,
       )
+    // A CA that is not self-signed is an intermediate one.
     if (!signedBy(ca.certificate, ca.certificate))
       printNote(
         `members and clients will trust "${ca.certificate.subject}" itself, but no other CA of "${ca.certificate.issuer}"`,
@@ -51,7 +56,13 @@ export function certsImportCa(options: ImportOptions): Promise<ExitCode> {
     }
     const previous = store.authorities.find(({ certificate }) => isSameCa(certificate, ca.certificate))?.certificate
     const generation = await store.importCa(ca)
-    if (revoked.length > 0) await store.revoke(revoked, times)
+    // If no member trusts this CA yet, its revoked certificates have no connections that a restart would have to end.
+    const mark = store.trusted.includes(generation) ? {} : { neverAccepted: true as const }
+    if (revoked.length > 0)
+      await store.revoke(
+        revoked.map((each) => ({ ...each, ...mark })),
+        times,
+      )
     if (previous !== undefined && previous.notAfter < ca.certificate.notAfter && store.trusted.includes(generation)) {
       const until = ca.certificate.notAfter.toISOString().slice(0, 10)
       // Members read the CA only when they start. If it has expired, a rolling restart fails: the running members would

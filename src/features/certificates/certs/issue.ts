@@ -17,26 +17,18 @@ export interface IssueOptions extends CommonOptions {
 
 export function certsIssue(name: string, options: IssueOptions): Promise<ExitCode> {
   return withLocalSession({ ...options, changes: 'certs issue' }, async (session) => {
-    refuseName(name)
+    // The name becomes part of file names, where "ca" would overwrite ca.crt.
+    if (!/^[A-Za-z0-9][\w.@:-]{0,62}$/.test(name) || name === 'ca')
+      throw usageError(`${name} is not a valid client name: use at most 63 letters, digits and . _ - @ :, and not "ca"`)
     const days = daysOption(options.days, '--days', 1)
     const { cn, org, san } = options
     if (cn === '') throw usageError('--cn is empty', 'for a certificate without a common name, use --no-cn')
-    refuseSubject({ '--cn': cn === false ? undefined : cn, '--org': org })
+    for (const [option, text] of Object.entries({ '--cn': cn, '--org': org })) {
+      const problem = typeof text === 'string' ? subjectProblem(64)(text) : undefined
+      if (problem !== undefined) throw usageError(`${option} ${problem}`)
+    }
     const wishes = { ...(cn !== undefined && { cn }), ...(org && { org }), ...(san && { san }), ...(days && { days }) }
     await issueClient(session, name, wishes, resolve(options.out ?? name))
     return exitCode.done
   })
-}
-
-function refuseSubject(given: Record<string, string | undefined>): void {
-  for (const [option, text] of Object.entries(given)) {
-    const problem = text === undefined ? undefined : subjectProblem(64)(text)
-    if (problem !== undefined) throw usageError(`${option} ${problem}`)
-  }
-}
-
-/** The name becomes part of file names, and other commands find the certificate by it. */
-function refuseName(name: string): void {
-  if (/^[A-Za-z0-9][\w.@:-]{0,62}$/.test(name) && name !== 'ca') return
-  throw usageError(`${name} is not a valid client name: use at most 63 letters, digits and . _ - @ :, and not "ca"`)
 }

@@ -5,7 +5,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { needStore, withLocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
-import { colorsOf, type Colors } from '#ui/colors.ts'
+import { loadColorsFor, type Colors } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
 import { table, type Cell } from '#ui/table.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -23,6 +23,10 @@ export interface ListOptions extends CommonOptions {
   local?: true
 }
 
+/**
+ * Prints the certificates in `pki/`, the local directory of the cluster's CAs and certificates, and compares them with
+ * those on the hosts. Fails if one expires within `--max-days`.
+ */
 export function certsList(options: ListOptions): Promise<ExitCode> {
   if (options.local === true) {
     return withLocalSession(options, async (session) =>
@@ -47,40 +51,41 @@ async function list(
   answer: (text: string) => void,
 ): Promise<ExitCode> {
   const maxDays = daysOption(options.maxDays, '--max-days', 0)
-  const issued = options.all === true ? store.issued.map((leaf) => store.load(leaf)) : []
-  const entries = certificateEntries(store, seen, issued)
   const now = new Date()
-  const due = maxDays === undefined ? [] : dueEntries(entries, maxDays, now)
+  const entries = certificateEntries(cluster, store, seen, { all: options.all === true, now })
+  const expiring = maxDays === undefined ? [] : dueEntries(entries, maxDays, now)
   const { stdout } = process
-  if (options.json === true) answer(`${jsonText(listJson(cluster.name, store, entries, due, { now, notSeen }))}\n`)
+  if (options.json === true) answer(`${jsonText(listJson(cluster.name, store, entries, expiring, { now, notSeen }))}\n`)
   else {
-    const colors = await colorsOf('stdout')
-    const lines = notSeen.map(
+    const colors = await loadColorsFor('stdout')
+    const unreadLines = notSeen.map(
       ({ host, what, why }) => `${colors.dim('–')} ${host}: could not read ${what}: ${cleanLine(why)}`,
     )
-    const text = listText(entries, due, {
+    const text = listText(entries, expiring, {
       now,
       colors,
       columns: stdout.columns ?? Infinity,
       isWide: options.wide === true || !stdout.isTTY,
       isForPerson: stdout.isTTY,
     })
-    answer([text, ...lines, ''].join('\n'))
+    answer([text, ...unreadLines, ''].join('\n'))
   }
-  return due.length > 0 ? exitCode.differs : exitCode.done
+  return expiring.length > 0 ? exitCode.differs : exitCode.done
 }
 
-interface Shown {
+interface Display {
   now: Date
   colors: Colors
+  /** The width of the terminal. */
   columns: number
+  /** Shows the columns with `isDetail` too. */
   isWide: boolean
-  /** Scripts compare the days as a number, or search for the word `expired`. */
+  /** False in a pipe, where the days stay a number and the word `expired` follows the names, for scripts. */
   isForPerson: boolean
 }
 
 /** In a pipe, each certificate is one line, for grep. The names come last, as a long list would widen every line. */
-const columns = [
+const tableColumns = [
   { title: 'certificate' },
   { title: 'state' },
   { title: 'CA', align: 'right' as const },
@@ -94,23 +99,27 @@ const columns = [
   { title: 'names', isDetail: true },
 ]
 
-function listText(entries: readonly CertificateEntry[], due: readonly CertificateEntry[], shown: Shown): string {
-  const { colors } = shown
-  const rows = entries.map((entry) => row(entry, due.includes(entry), shown))
+function listText(
+  entries: readonly CertificateEntry[],
+  expiring: readonly CertificateEntry[],
+  display: Display,
+): string {
+  const { colors } = display
+  const rows = entries.map((entry) => row(entry, expiring.includes(entry), display))
   const mismatches = entries.flatMap((entry) =>
     entry.mismatches.map((line) => `${colors.yellow('!')} ${cleanLine(`${titleOf(entry)}: ${line}`)}`),
   )
-  const isShown = (_: unknown, index: number): boolean => shown.isWide || columns[index]?.isDetail !== true
+  const isShown = (_: unknown, index: number): boolean => display.isWide || tableColumns[index]?.isDetail !== true
   const cells = rows.map((each) => each.filter(isShown))
-  return [table(columns.filter(isShown), cells, { colors, maxWidth: shown.columns }), ...mismatches].join('\n')
+  return [table(tableColumns.filter(isShown), cells, { colors, maxWidth: display.columns }), ...mismatches].join('\n')
 }
 
-function row(entry: CertificateEntry, due: boolean, { now, colors, isForPerson }: Shown): Cell[] {
+function row(entry: CertificateEntry, isExpiring: boolean, { now, colors, isForPerson }: Display): Cell[] {
   const certificate = entry.inPki ?? entry.seen[0]?.certificate
   if (certificate === undefined) return [titleOf(entry), entry.state]
   const { subject, key, notBefore, notAfter, serial, dnsNames, ipAddresses } = certificate
   const days = daysLeft(certificate, now)
-  const left = !isForPerson || days > 0 ? String(days) : days === 0 ? '<1' : 'expired'
+  const daysText = !isForPerson || days > 0 ? String(days) : days === 0 ? '<1' : 'expired'
   return [
     titleOf(entry),
     entry.state,
@@ -119,7 +128,7 @@ function row(entry: CertificateEntry, due: boolean, { now, colors, isForPerson }
     key,
     notBefore.toISOString().slice(0, 10),
     notAfter.toISOString().slice(0, 10),
-    due ? { text: left, style: colors.red } : left,
+    isExpiring ? { text: daysText, style: colors.red } : daysText,
     serial,
     onHostsText(entry),
     [...dnsNames, ...ipAddresses, ...(!isForPerson && days < 0 ? ['(expired)'] : [])].join(' '),
@@ -130,9 +139,11 @@ function row(entry: CertificateEntry, due: boolean, { now, colors, isForPerson }
  * For a member's certificate, the text shows whether it is on disk and whether it is served. For other certificates, it
  * is the number of hosts that have them.
  */
-function onHostsText({ use, seen }: CertificateEntry): string {
-  if (use === 'server' || use === 'peer') return [...new Set(seen.map(({ where }) => where))].join(', ')
-  const hosts = new Set(seen.map(({ host }) => host)).size
+export function onHostsText({ use, seen, inPki }: CertificateEntry): string {
+  // `seen` also has other certificates that hosts have in its place.
+  const copies = seen.filter(({ certificate }) => inPki === undefined || certificate.fingerprint === inPki.fingerprint)
+  if (use === 'server' || use === 'peer') return [...new Set(copies.map(({ where }) => where))].join(', ')
+  const hosts = new Set(copies.map(({ host }) => host)).size
   return hosts === 0 ? '' : String(hosts)
 }
 

@@ -1,13 +1,14 @@
 import { layoutOf } from '#deployed/layout.ts'
 import { memberLeafName } from '#desired/certificate-names.ts'
-import { adminName } from '#desired/certificate-requests.ts'
 import { wireCredentials } from '#desired/peer-port.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
 import { observeWires, type ObservedWire } from '#observe/network/tls-endpoints.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import { hostAdminName, ownClient } from '#pki/own-client.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { warnOfOlderPki } from '#preflight/certificates/pki-current.ts'
 import type { ObservedCertificate } from './entry.ts'
 
 export interface ObservedCertificates {
@@ -23,41 +24,52 @@ export async function observeCertificates(context: ObserveContext, store: PkiSto
     observeHosts(context),
     cluster.tls.mode === 'off' ? new Map() : observeWires(context, wireCredentials(cluster, store), 'metrics'),
   ])
-  return observedCertificates(cluster, observed, wires)
+  await warnOfOlderPki(context, observed, store)
+  return observedCertificates(cluster, observed, wires, store)
 }
 
+/**
+ * Collects the certificates from the hosts' files, and from `wires`, the results of TLS handshakes with each member.
+ */
 export function observedCertificates(
   cluster: Cluster,
   { hosts }: ObservedState,
   wires: ReadonlyMap<string, ObservedWire>,
+  store?: PkiStore,
 ): ObservedCertificates {
-  const found: ObservedCertificates = { seen: [], notSeen: [] }
+  const result: ObservedCertificates = { seen: [], notSeen: [] }
   for (const { name: host } of cluster.nodes) {
-    const on = hosts.get(host)
-    if (on?.kind === 'reached') {
-      found.seen.push(...onDisk(cluster, host, (path) => on.files.get(path)?.text))
-    } else found.notSeen.push({ host, what: 'its files', why: on?.error.message ?? 'no connection was made' })
+    const hostState = hosts.get(host)
+    if (hostState?.kind === 'reached') {
+      // Hosts that an older release has set up have the controller's admin certificate until the next `up`.
+      const admin = store?.issued.some(({ name }) => name === hostAdminName(host)) ? hostAdminName(host) : ownClient
+      result.seen.push(...onDisk(cluster, { host, admin }, (path) => hostState.files.get(path)?.text))
+    } else result.notSeen.push({ host, what: 'its files', why: hostState?.error.message ?? 'no connection was made' })
     const wire = wires.get(host)
     for (const use of ['server', 'peer'] as const) {
       const served = wire?.[use]
       const name = memberLeafName(cluster, host)
       if (served?.kind === 'served')
-        found.seen.push({ host, where: 'served', use, name, certificate: served.certificate })
+        result.seen.push({ host, where: 'served', use, name, certificate: served.certificate })
       else if (served !== undefined)
-        found.notSeen.push({ host, what: `the ${use} certificate that it serves`, why: served.why })
+        result.notSeen.push({ host, what: `the ${use} certificate that it serves`, why: served.why })
     }
   }
-  return found
+  return result
 }
 
-function onDisk(cluster: Cluster, host: string, textOf: (path: string) => string | undefined): ObservedCertificate[] {
+function onDisk(
+  cluster: Cluster,
+  { host, admin }: { host: string; admin: string },
+  textOf: (path: string) => string | undefined,
+): ObservedCertificate[] {
   const at = layoutOf(cluster)
   const member = memberLeafName(cluster, host)
   const bundles = { 'client-ca.crt': at.clientCa, 'peer-ca.crt': at.peerCa, 'admin ca.crt': at.adminCa }
   const leaves = [
     { use: 'server', name: member, path: at.serverCert },
     { use: 'peer', name: member, path: at.peerCert },
-    { use: 'client', name: adminName, path: at.adminCert },
+    { use: 'client', name: admin, path: at.adminCert },
   ] as const
   return [
     ...Object.entries(bundles).flatMap(([name, path]) =>

@@ -1,6 +1,6 @@
 import { usageError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
-import { sourceOf } from '#editing/answers.ts'
+import { parseSecretSource } from '#editing/answers.ts'
 import type { LocalSession } from '#session/local-session.ts'
 import { daysOf } from '#session/options.ts'
 
@@ -12,15 +12,15 @@ export function daysOption(text: string | undefined, flag: string, least: number
 }
 
 /**
- * Reads a secret from a variable or a file, or asks for it: other users could read an argument. `twice` asks again, so
- * that a new password has no typing error.
+ * Reads a secret from a variable or a file, or asks for it. It is never an argument, which other users could see.
+ * `twice` asks again, to catch a typing error in a new password.
  */
 export async function secretOption(
   { ask, reveal }: Pick<LocalSession, 'ask' | 'reveal'>,
-  given: string | undefined,
+  optionValue: string | undefined,
   { flag, label, twice = false }: { flag: string; label: string; twice?: boolean },
 ): Promise<Secret> {
-  const source = sourceOf(flag, given ?? 'prompt', label)
+  const source = parseSecretSource(flag, optionValue ?? 'prompt', label)
   if (source.from !== 'prompt') return reveal(source)
   const instead = `use ${flag} file:PATH or ${flag} env:NAME`
   const secret = await ask.secret(label, instead)

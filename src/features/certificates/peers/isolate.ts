@@ -5,21 +5,25 @@ import { needsPeerName } from '#desired/peer-port.ts'
 import { isSignedElsewhere } from '#desired/signed-certificates.ts'
 import { refusal, warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { reservedPeerName } from '#pki/peer-name.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { peerPortProblems } from '#preflight/certificates/peer-port.ts'
 import { takeBackAdvice } from '#preflight/certificates/pki-match.ts'
-import { certificatesIn } from '#preflight/certificates/pki-match.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { runStages } from '#session/stages/run-stages.ts'
-import { ownChange } from '#session/stages/scope.ts'
+import { singleChange } from '#session/stages/scope.ts'
 import { signPeerNames } from '../signer/peer-names.ts'
 
-/** Whether `preparePeerIsolation` will make a restart of all members necessary. */
+/**
+ * etcd checks no roles at the peer port. Peer isolation keeps clients away from it, by admitting only certificates with
+ * a common name that is reserved for members. Returns whether `preparePeerIsolation` will make a restart of all members
+ * necessary.
+ */
 export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined): boolean {
   return cluster.tls.mode !== 'off' && needsPeerName(cluster, store)
 }
@@ -30,10 +34,11 @@ export function isPeerIsolationDue(cluster: Cluster, store: PkiStore | undefined
  */
 export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined): Problem[] {
   if (!isPeerIsolationDue(cluster, store)) return peerPortProblems(cluster, store)
+  // The normal case: new peer certificates can be signed.
   if (store?.canSign('peer') !== false) {
     const message =
       'once the peer port admits only members, adopt --revert is refused: it would reject the previous certificates'
-    return endsRevert(store) ? [warningOn(cluster.name, { message })] : []
+    return preventsAdoptRevert(store) ? [warningOn(cluster.name, { message })] : []
   }
   return refusal({
     message:
@@ -42,8 +47,11 @@ export function checkPeerIsolation(cluster: Cluster, store: PkiStore | undefined
   })
 }
 
-/** Whether members may still return to the tool from which they were adopted. */
-export function endsRevert(store: PkiStore | undefined): boolean {
+/**
+ * Whether peer isolation would make `adopt --revert` impossible. That command returns members to the tool that set them
+ * up, with their previous (`adopted`) certificates, which lack the reserved name.
+ */
+export function preventsAdoptRevert(store: PkiStore | undefined): boolean {
   return store?.issued.some(({ adopted, ca }) => adopted === true && store.trusted.includes(ca)) === true
 }
 
@@ -58,20 +66,23 @@ export async function preparePeerIsolation(
   change: Omit<ChangeRun, 'scope'> = {},
 ): Promise<void> {
   const { cluster } = session
-  const store = await storeOf(session)
+  const store = await openStore(session)
   if (!needsPeerName(cluster, store)) return
   if (cluster.tls.mode !== 'off') {
+    // Get all that signing needs before `pki/` changes: the key of the CA, and the certificates of an external signer.
     await store.proveKey()
     if (isSignedElsewhere(store, { kind: 'peer' })) await signPeerNames(cluster, store, await observeHosts(session))
+    // `pki/` records two stages. From `issued` on, new peer certificates get the reserved name, and the run below
+    // installs them. From `required` on, members admit no other name.
     await store.setPeerName('issued')
     const { namePeers } = await import('../../../../playbooks/isolate-peers.ts')
-    const { observed } = await runStages(session, namePeers.stages, options, { ...change, scope: ownChange })
+    const { observed } = await runStages(session, namePeers.stages, options, { ...change, scope: singleChange })
     refuseUnnamed(cluster, observed)
   }
-  await (await storeOf(session)).setPeerName('required')
+  await (await openStore(session)).setPeerName('required')
 }
 
-async function storeOf({ state, cluster }: Session): Promise<PkiStore> {
+async function openStore({ state, cluster }: Session): Promise<PkiStore> {
   const store = await state.openPkiToSign()
   if (store !== undefined) return store
   throw refusedError({
@@ -80,11 +91,16 @@ async function storeOf({ state, cluster }: Session): Promise<PkiStore> {
   })
 }
 
-/** Throws if a peer certificate lacks the reserved name: after their restart, the other members would reject it. */
+/**
+ * Throws if a member's peer certificate lacks the reserved name. After their restart, the others would reject that
+ * member.
+ */
 function refuseUnnamed(cluster: Cluster, observed: ObservedState): void {
   const lacking = cluster.nodes.filter(({ name }) => {
-    const on = reached(observed, name)
-    const [certificate] = on === undefined || on.found ? [] : certificatesIn(on, layoutOf(cluster).peerCert)
+    const hostState = reached(observed, name)
+    // `found` is set for a member that another tool has set up, and that does not use our files.
+    const [certificate] =
+      hostState === undefined || hostState.found ? [] : certificatesInHostFile(hostState, layoutOf(cluster).peerCert)
     return certificate?.name.cn !== reservedPeerName(cluster.name)
   })
   if (lacking.length === 0) return

@@ -7,11 +7,15 @@ import { openPeerPort } from '#preflight/certificates/peer-port.ts'
 import { recordNames } from '#preflight/unfinished.ts'
 import type { StatusFacts, StatusSection } from '#session/status-section.ts'
 
-/** Warns if clients can get around their roles at the peer port. */
+/**
+ * The part of `status` that warns if the peer port admits clients. etcd checks no roles there, so they could get around
+ * theirs.
+ */
 export const peerPortSection: StatusSection<object, PkiStore | undefined> = {
   read: async (_, pki) => pki,
   evaluate: (facts, pki) => {
     const { cluster } = facts
+    // With TLS, only `pki/` tells whom the port admits.
     const isKnown = pki !== undefined || cluster.tls.mode === 'off'
     const open = cluster.auth && isKnown ? openPeerPort(peerPortOf(cluster, pki)) : undefined
     const warning = open ?? notRestarted(facts, pki)
@@ -23,7 +27,10 @@ export const peerPortSection: StatusSection<object, PkiStore | undefined> = {
   lines: () => [],
 }
 
-/** `pki/` records the goal before the restarts, which may have been interrupted. */
+/**
+ * Warns of members that still run without the restriction. `pki/` records it before the restarts, which may have been
+ * interrupted.
+ */
 function notRestarted(
   { cluster, observed, operation }: StatusFacts,
   pki: PkiStore | undefined,

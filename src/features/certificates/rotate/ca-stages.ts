@@ -4,6 +4,7 @@ import type { Stage, Step } from '#engine/playbook.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 
+/** The stage of a CA rotation that `pki/` has recorded. `from` is the generation of the old CA. */
 export function caTargetOf(store: PkiStore, from: number): CaTarget {
   if (store.next !== undefined) return store.generation === from ? 'trust both' : 'issue from the new'
   return store.generation === from ? 'trust the old' : 'trust the new'

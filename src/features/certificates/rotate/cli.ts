@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from '@commander-js/extra-
 
 import type { ExitCode } from '#base/errors.ts'
 import type { LeafKind } from '#pki/leaf.ts'
-import { allowUndelivered, changing, useBackup, withFile } from '#session/command-options.ts'
+import { allowUndelivered, withChangeOptions, useBackup, withFile } from '#session/command-options.ts'
 import { declareCommand } from '#session/declare-command.ts'
 import { daysOf } from '#session/options.ts'
 import type { RotateOptions } from './command.ts'
@@ -11,9 +11,9 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
   const rotateCerts = declareCommand(root, 'rotate-certs', {
     kind: 'renews',
     variants: { '--ca': { kind: 'changes' } },
-    listed: { group: 'Operate', place: 60, summary: 'renew the certificates, or replace the CA, without downtime' },
+    listed: { group: 'Operate', position: 60, summary: 'renew the certificates, or replace the CA, without downtime' },
   })
-  const rotate = changing(rotateCerts, [
+  const rotate = withChangeOptions(rotateCerts, [
     'rotate-certs',
     'rotate-certs --if-expiring 30d --yes',
     'rotate-certs --ca',
@@ -38,6 +38,10 @@ export function addRotateCerts(root: Command, end: (code: ExitCode) => void): vo
     .option('--allow-undelivered <names>', allowUndelivered)
     .option('--abort', 'return to the old CA; possible until members trust only the new one')
     .addOption(new Option('--to <ca>', 'use the CA that was imported with certs import-ca').choices(['imported']))
+    .option(
+      '--old-passphrase <source>',
+      'first change the passphrase of the CA keys from this one to that of the inventory: prompt, env:NAME or file:PATH',
+    )
     .option('--no-snapshot', 'save no snapshot before a CA rotation')
     .option('--use-backup', useBackup)
     .action(async (file, options) => {

@@ -3,7 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import type { DeliveryOptions } from '#features/delivery/api.ts'
 import type { LeafKind } from '#pki/leaf.ts'
 import type { OperationOptions } from '#session/operation/run.ts'
-import { withSession, type Session } from '#session/session.ts'
+import { withSession } from '#session/session.ts'
 import { rotationName } from './operation-name.ts'
 
 export interface RotateOptions extends OperationOptions, DeliveryOptions {
@@ -14,19 +14,20 @@ export interface RotateOptions extends OperationOptions, DeliveryOptions {
   lastThird?: true
   ca?: true
   to?: 'imported'
+  /** `prompt`, `env:NAME` or `file:PATH`. */
+  oldPassphrase?: string
 }
 
 export function rotateCerts(options: RotateOptions): Promise<ExitCode> {
   const command = options.ca === true ? rotationName : 'rotate-certs'
   return withSession({ command, silentUnlessChanging: options.ifExpiring !== undefined }, options, async (session) => {
-    refuseWithoutTls(session)
-    if (options.ca === true) return (await import('./rotate-ca.ts')).rotateCaOf(session, options)
+    const { cluster } = session
+    if (cluster.tls.mode === 'off')
+      throw usageError(`${cluster.name} runs without TLS: it has no certificates`, suggest`tls enable`)
+    if (options.oldPassphrase !== undefined)
+      await (await import('./change-passphrase.ts')).changePassphrase(session, options.oldPassphrase)
+    if (options.ca === true) return (await import('./rotate-ca.ts')).runCaRotation(session, options)
     if (options.ifExpiring !== undefined) return (await import('./nightly.ts')).renewExpiring(session, options)
     return (await import('./renew.ts')).renew(session, options)
   })
-}
-
-function refuseWithoutTls({ cluster }: Pick<Session, 'cluster'>): void {
-  if (cluster.tls.mode !== 'off') return
-  throw usageError(`${cluster.name} runs without TLS: it has no certificates`, suggest`tls enable`)
 }

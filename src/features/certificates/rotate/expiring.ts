@@ -1,18 +1,22 @@
 import { layoutOf } from '#deployed/layout.ts'
 import { memberLeafName } from '#desired/certificate-names.ts'
-import { adminName, leafRequests } from '#desired/certificate-requests.ts'
+import { leafRequests } from '#desired/certificate-requests.ts'
 import { hostsClockMs } from '#desired/issue-times.ts'
-import { isExpiring, isListExpiring, type Renewal } from '#desired/renewal.ts'
+import { isExpiring, isListExpiring, isOfNodes, type Renewal } from '#desired/renewal.ts'
 import { isClientRevoked } from '#desired/revoked-clients.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { certificatesInHostFile } from '#observe/certificates-in.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { readCertificates, type Certificate } from '#pki/certificate.ts'
+import { hostAdminName } from '#pki/own-client.ts'
 import type { PkiStore } from '#pki/store.ts'
 
-/** The renewal of `maintain`. */
+/** The renewal that `maintain` runs: all certificates in the last third of their lifetime. */
 export const inLastThird: Renewal = { kinds: new Set(['server', 'peer', 'client']), lastThird: true }
 
-/** Lists the renewal's certificates that are old enough, in `pki/` or on a host that has missed its last renewal. */
+/**
+ * Names the certificates that are old enough for this renewal, such as `node1 (peer)`. It checks those in `pki/`, and
+ * the copies on the hosts, as a host may have missed the last renewal. `renewal` selects the kinds, nodes and age.
+ */
 export function dueForRenewal(
   cluster: Cluster,
   store: PkiStore,
@@ -26,15 +30,19 @@ export function dueForRenewal(
   const hosts = reachedHosts(observed)
   const onHosts = hosts
     .filter(([name]) => nodes?.has(name) !== false)
-    .flatMap(([host, { files }]) =>
+    .flatMap(([host, reachedHost]) =>
       [...kinds].flatMap((kind) => {
-        const name = kind === 'client' ? adminName : memberLeafName(cluster, host)
+        const name = kind === 'client' ? hostAdminName(host) : memberLeafName(cluster, host)
+        // Judge the host's copy with the facts that `pki/` has about this name. `days` is the lifetime of a new
+        // certificate.
         const about = { ...store.leaf(name, kind), name, kind, days: cluster.tls.leafDays }
-        return firstIn(files.get(paths[kind])?.text).map((certificate) => ({ ...about, certificate }))
+        return certificatesInHostFile(reachedHost, paths[kind])
+          .slice(0, 1)
+          .map((certificate) => ({ ...about, certificate }))
       }),
     )
   const inPki = leafRequests(cluster, new Map(hosts))
-    .filter((request) => kinds.has(request.kind) && nodes?.has(request.name) !== false)
+    .filter((request) => kinds.has(request.kind) && (nodes === undefined || isOfNodes(request, nodes)))
     .filter((request) => !isClientRevoked(store, request))
     .flatMap(({ name, kind, days }) => {
       const leaf = store.leaf(name, kind)
@@ -46,12 +54,4 @@ export function dueForRenewal(
     ...new Set(due.map(({ name, kind }) => `${name} (${kind})`)),
     ...(isListExpiring(renewal, store, cluster) ? ['the revocation list'] : []),
   ]
-}
-
-function firstIn(text: string | undefined): Certificate[] {
-  try {
-    return readCertificates(text ?? '').slice(0, 1)
-  } catch {
-    return []
-  }
 }

@@ -22,12 +22,14 @@ import { finish, nightlyLine, renewalOf, renewWith } from './renew.ts'
 export async function renewExpiring(session: Session, options: RotateOptions): Promise<ExitCode> {
   const renewal = renewalOf(session, options)
   const { default: playbook } = await import('../../../../playbooks/rotate-certs.ts')
-  // The inventory may already name the next release.
+  // For `maintain`, accept members on another release, as the inventory may already name the next one.
   const change = { renewal, ...(options.lastThird && { mixesReleases: true as const }) }
   await renewWith(session, options, leavingStopped(playbook.stages), change).catch((error: unknown) => {
+    // Try again only if an unfinished operation or another run has refused the renewal before it changed anything.
     if ((!isUnfinished(error) && !(error instanceof AnotherRun)) || session.changed.size > 0) throw error
-    return renewBeside(session, options, renewal, error)
+    return renewAfterRefusal(session, options, renewal, error)
   })
+  // If a person signs the certificates at an external CA, store the requests for those that expire soon.
   const store = session.cluster.pki.signer === undefined ? undefined : await session.state.openPkiToSign()
   if (store?.signing.isByHand === true)
     await requestExpiring(session.cluster, store, await observeHosts(session), renewal)
@@ -39,10 +41,13 @@ export function renewDue(session: Session, options: CommonOptions): Promise<Exit
   return renewExpiring(session, { ...options, lastThird: true })
 }
 
-/** The nightly job must not start a member that the user has stopped, nor wait for a quorum that needs this member. */
+/**
+ * Skips the start of members if any is stopped. The nightly job must not start a member that the user has stopped, nor
+ * wait for a quorum that needs it.
+ */
 function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
   const isAnyStopped = (observed: ObservedState): boolean =>
-    reachedHosts(observed).some(([, on]) => on.unit.active === 'inactive')
+    reachedHosts(observed).some(([, hostState]) => hostState.unit.active === 'inactive')
   const unlessStopped: EtcdStep = {
     ...start,
     next: (desired, observed) => (isAnyStopped(observed) ? [] : start.next(desired, observed)),
@@ -59,20 +64,38 @@ function leavingStopped(stages: readonly EtcdStage[]): EtcdStage[] {
  * Tries the renewal after the normal run was refused, for example because of an unfinished operation. Throws `refusal`
  * if the state cannot be read, or if a certificate is due and cannot be renewed now.
  */
-async function renewBeside(whole: Session, options: RotateOptions, renewal: Renewal, refusal: unknown): Promise<void> {
-  const [all, live, store] = await Promise.all([observeHosts(whole), liveRun(whole), whole.state.openPkiToSign()])
-  const session = withoutNewNodes(whole, all)
+async function renewAfterRefusal(
+  fullSession: Session,
+  options: RotateOptions,
+  renewal: Renewal,
+  refusal: unknown,
+): Promise<void> {
+  const [all, otherRun, store] = await Promise.all([
+    observeHosts(fullSession),
+    liveRun(fullSession),
+    fullSession.state.openPkiToSign(),
+  ])
+  const session = withoutNewNodes(fullSession, all)
   const observed = hostsOf(session.cluster, all)
   if (store === undefined || reachedHosts(observed).length === 0) throw refusal
   const isDue = dueForRenewal(session.cluster, store, observed, renewal).length > 0
-  if (live !== undefined || refusal instanceof AnotherRun) {
-    if (isDue) throw live ?? refusal
+  // Another run holds the locks. That is a failure only if a certificate is due.
+  if (otherRun !== undefined || refusal instanceof AnotherRun) {
+    if (isDue) throw otherRun ?? refusal
     return
   }
-  // A client machine may have missed the last renewal.
+  // Deliver even if nothing is due, as a client's machine may have missed the last renewal.
   if (!isDue) return finish(session, options, observed, nightlyLine(options))
-  const { unfinished, change: beside } = await besideOperation(whole, { command: 'rotate-certs --if-expiring' }, all)
+  const { unfinished, change: besideChange } = await besideOperation(
+    fullSession,
+    { command: 'rotate-certs --if-expiring' },
+    all,
+  )
   if (unfinished === undefined) throw refusal
-  // Members that the operation has stopped, and its files for a rollback, stay as they are.
-  await renewWith(session, options, [stage('members have new certificates', [certificates])], { ...beside, renewal })
+  // Install only the certificates. Members that the operation has stopped, and its files for a rollback, stay as they
+  // are.
+  await renewWith(session, options, [stage('members have new certificates', [certificates])], {
+    ...besideChange,
+    renewal,
+  })
 }

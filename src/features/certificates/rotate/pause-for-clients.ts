@@ -1,7 +1,7 @@
 import { usableClients } from '#desired/revoked-clients.ts'
 import { deliver } from '#features/delivery/api.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { harmAfterReload } from '#session/clients/harm.ts'
+import { reasonsToPauseAfterReload } from '#session/clients/harm.ts'
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 
@@ -23,16 +23,18 @@ export async function deliverAtPause(
   const { cluster, emit } = session
   const store = cluster.deliveries && (await session.state.openPki())
   if (store === undefined) return false
+  // With `'nothing'`, a failed delivery does not throw.
   const { isComplete: isDelivered } = await deliver(session, options, 'nothing')
-  const dropped = aborting ? store.next : from
+  const outgoingGeneration = aborting ? store.next : from
   const isForeign = store.authorities.some(
     ({ generation, imported, isSigner, kinds }) =>
-      generation === dropped && (imported ?? (isSigner && kinds?.includes('client'))),
+      generation === outgoingGeneration && (imported ?? (isSigner && kinds?.includes('client'))),
   )
   const reasons = reasonsToPause(cluster, { clients: usableClients(store), isForeign, isDelivered })
-  // A client that has loaded nothing loses nothing by a rollback, and is locked out already after an expiry.
+  // Check whether the reload has harmed a client. That is needless in a rollback, where a client that loaded nothing
+  // loses nothing, and after an expiry, where it is locked out already.
   if (reasons.length === 0 && !aborting && expiry === undefined)
-    reasons.push(...(await harmAfterReload(session, record.since)))
+    reasons.push(...(await reasonsToPauseAfterReload(session, record.since)))
   const message =
     reasons.length === 0
       ? 'no pause is needed: every client has its new files and was reloaded'

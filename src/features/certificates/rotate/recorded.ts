@@ -9,7 +9,7 @@ export const recordedRotation = {
     if (from === undefined) return undefined
     const { rotateCa, abortCa } = await import('../../../../playbooks/rotate-ca.ts')
     const playbook = direction === 'back' ? abortCa({ handedOut: true }) : rotateCa
-    // The caller only shows the stages, and must not create a new CA.
+    // Say `imported` for any rotation: the caller only shows the stages, and must not create a new CA.
     return { stages: playbook.stages, running: rotating({ from, to: { from: 'imported' } }) }
   },
   isPastReturn: async (state, record) => {

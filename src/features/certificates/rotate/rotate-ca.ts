@@ -2,24 +2,25 @@ import { DeployError, refusedError, usageError, type ExitCode } from '#base/erro
 import { suggest } from '#base/suggest.ts'
 import { checksumOf } from '#deployed/service/deployed-unit.ts'
 import { refuseForbiddingCa } from '#desired/ca-limits.ts'
-import { adminName, trustTexts } from '#desired/certificate-requests.ts'
+import { trustBundleTexts } from '#desired/certificate-requests.ts'
 import { hostsClockMs, issueTimes, refuseWrongClock } from '#desired/issue-times.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { type Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
-import { deliver, refuseUndeliverable } from '#features/delivery/api.ts'
+import { deliver, refuseUndeliverableIfNeeded } from '#features/delivery/api.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { voters } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { NextCa } from '#pki/next-ca.ts'
+import { isUsersClient } from '#pki/own-client.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { confirmRestarts, confirmUnavoidableDowntime } from '#session/confirm.ts'
-import { confirmedIf, type Verdict } from '#session/operation/claims.ts'
+import { confirmedIf, type RecordVerdict } from '#session/operation/host-records.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { runOperation, type BeforeRun, type Plan } from '#session/operation/run.ts'
+import { runOperation, type BeforeRun, type OperationPlan } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { refuseMismatch } from '#session/stages/preflight-run.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
@@ -30,45 +31,66 @@ import { rotationArgs } from './arguments.ts'
 import { caTargetOf } from './ca-stages.ts'
 import type { RotateOptions } from './command.ts'
 import { rotationName } from './operation-name.ts'
-import { doneText, finishLine, reportRotation, runRotation, storeOf, type Rotation } from './run-rotation.ts'
+import {
+  doneText,
+  rotationFinishLine,
+  reportRotation,
+  runRotation,
+  openRotationStore,
+  type Rotation,
+} from './run-rotation.ts'
 import { hasBegunRotation, unrecordedRotation } from './unrecorded.ts'
-import { oldCaGeneration, checkWayBack, expiryOf, type Expiry } from './way-back.ts'
+import { oldCaGeneration, checkRollback, expiryOf, type ExpiredPart } from './way-back.ts'
 
-/** Runs a CA rotation to its next pause. `pki/` and the hosts show the current stage. `--abort` has its own stages. */
-export async function rotateCaOf(session: Session, options: RotateOptions): Promise<ExitCode> {
+/**
+ * Runs a CA rotation to its next pause. A rotation has three stages: trust both CAs, issue from the new one, and trust
+ * only the new one. It pauses between them, so that the user can update the clients. `--abort` rolls it back.
+ *
+ * `store` is the directory `pki/`, which numbers its CAs by generation. `store.generation` is the CA that issues,
+ * `store.next` is the new CA until the last stage begins, and `from` is the old one.
+ */
+export async function runCaRotation(session: Session, options: RotateOptions): Promise<ExitCode> {
   if (session.on !== undefined)
     throw usageError('--on cannot be combined with --ca: all members must trust the same CAs')
   if (options.to === 'imported') refuseImportBesideSigner(session.cluster)
-  const store = await storeOf(session)
+  const store = await openRotationStore(session)
   // Throws if the unfinished rotation leads to another CA than the imported one.
   if (options.to === 'imported' && store.next !== undefined) await store.beginCa({ from: 'imported' })
   return runOperation(session, options, {
     name: rotationName,
-    confirmClaim: (claim) => confirmRotation(store, claim, options),
+    confirmClaim: (unverifiedRecord) => confirmRotation(store, unverifiedRecord, options),
     observe: () => observeHosts(session),
-    // The record is written before `pki/` names the next CA.
-    decide: (found) =>
+    // On a resume, take `--to imported` from the record, which is written before `pki/` names the next CA.
+    decide: (beforeRun) =>
       decide(
         session,
-        { ...options, ...(rotationArgs(found.own).to === 'imported' && { to: 'imported' }) },
+        { ...options, ...(rotationArgs(beforeRun.resumedRecord).to === 'imported' && { to: 'imported' }) },
         store,
-        found,
+        beforeRun,
       ),
   })
 }
 
-/** Takes the CA for `--abort` from `pki/`, because a host could name a CA that was replaced after its key leaked. */
-function confirmRotation(store: PkiStore, claim: OperationRecord, options: RotateOptions): Verdict {
-  const args = rotationArgs(claim)
+/**
+ * Decides whether to resume a rotation whose record only hosts have, and not this controller. A host is not trusted, so
+ * `pki/` or the command line must confirm the record. The CA for `--abort` comes from `pki/`, because a host could name
+ * a CA that was replaced after its key leaked.
+ */
+function confirmRotation(store: PkiStore, unverifiedRecord: OperationRecord, options: RotateOptions): RecordVerdict {
+  const args = rotationArgs(unverifiedRecord)
   // In the last stage, `pki/` trusts only the new CA. The host's `from` is then safe to use: it only identifies the
   // stage, and no command can roll back to that CA.
   const isLastStage =
     store.next === undefined &&
     store.authorities.some(({ generation }) => generation === args.from && generation < store.generation)
+  // Accept the record's `--to` only if `pki/` or this command line confirms it.
   const knowsTarget = store.next !== undefined || isLastStage || args.to === undefined || args.to === options.to
+  // The end of a rotation updates the clients' CA bundle, so an outdated bundle shows that the last stage is
+  // unfinished.
   const isUnfinished = store.next !== undefined || (isLastStage && !hasCurrentBundle(store))
-  const { told, args: announced } = announcedPause(store, claim)
-  // A rollback never turns forward again.
+  // A pause is "announced" once its instructions were printed. `told` lists these pauses, according to `pki/`.
+  const { told, args: announced } = announcedPause(store, unverifiedRecord)
+  // If `pki/` shows that a rollback was announced, the operation stays a rollback, whatever the host's record says.
   const isRollback = announced?.['direction'] === 'back'
   const isForward = args.direction !== 'back' && (options.continue === true ? isUnfinished : knowsTarget)
   const from = isLastStage ? args.from : oldCaGeneration(store, undefined)
@@ -78,65 +100,81 @@ function confirmRotation(store: PkiStore, claim: OperationRecord, options: Rotat
   })
 }
 
+/**
+ * Plans this run for `runOperation`: its checks, its questions, the stages and the report. `resumedRecord` is set if an
+ * earlier run has begun the rotation. Returns undefined if there is nothing to do.
+ */
 async function decide(
-  whole: Session,
+  fullSession: Session,
   options: RotateOptions,
   store: PkiStore,
-  { observed, own }: BeforeRun,
-): Promise<Plan | undefined> {
-  // A rotation can pause for months, and a node that was entered meanwhile must not keep it from ending.
-  const session = own === undefined ? whole : withoutNewNodes(whole, observed)
+  { observed, resumedRecord }: BeforeRun,
+): Promise<OperationPlan | undefined> {
+  // On a resume, ignore nodes that are no members yet. A rotation can pause for months, and a node that was added to
+  // the inventory meanwhile must not block its end.
+  const session = resumedRecord === undefined ? fullSession : withoutNewNodes(fullSession, observed)
   const { cluster, emit } = session
   const deliveries = new PauseDeliveries(cluster, options)
-  const nothing = own === undefined ? nothingToDo(store, options) : undefined
-  if (nothing !== undefined) {
+  const whyNothingToDo = resumedRecord === undefined ? nothingToDo(store, options) : undefined
+  if (whyNothingToDo !== undefined) {
     // Refuses an older copy of pki/, which may lack the result of the rotation.
     await refuseMismatch(session, observed)
     if (hasBegunRotation(store)) throw refusedError(unrecordedRotation())
-    emit({ type: 'note', message: nothing })
+    emit({ type: 'note', message: whyNothingToDo })
     // A run may have been interrupted between the end of the rotation and its last delivery.
     await deliver(session, options, 'all')
     return undefined
   }
-  const aborting = options.abort === true || rotationArgs(own).direction === 'back'
-  const from = oldCaGeneration(store, own)
+  const aborting = options.abort === true || rotationArgs(resumedRecord).direction === 'back'
+  const from = oldCaGeneration(store, resumedRecord)
+  // If the old CA or its certificates have expired, the members must restart together instead of one at a time.
   const expiry = expiryOf(store, from, hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-  const handedOut = store.issued.some(
-    ({ ca, kind, name }) => ca === store.next && kind === 'client' && name !== adminName,
-  )
-  const record = recordOf(own, { from, ...(options.to === 'imported' && { to: options.to }) }, aborting)
+  // Whether a client already has a certificate of the new CA. A rollback must then pause too.
+  const handedOut = store.issued.some((leaf) => leaf.ca === store.next && isUsersClient(leaf))
+  const record = recordOf(resumedRecord, { from, ...(options.to === 'imported' && { to: options.to }) }, aborting)
   const to = nextCa(session, observed, options)
   const rotation = { session, options, store, record, from, to, aborting, expiry, handedOut, deliveries }
   return {
     record,
-    check: () => checkRotation(rotation, { observed, own }),
+    check: () => checkRotation(rotation, { observed, resumedRecord }),
     needs: { pki: true, clientFiles: true },
     ask: async () => {
-      if (expiry !== undefined && own === undefined) await agreeToRestart(session, expiry)
+      // After an expiry, one question at the start of the rotation covers all restarts.
+      if (expiry !== undefined && resumedRecord === undefined) await agreeToRestart(session, expiry)
       if (expiry !== undefined) return
       const why = 'to trust other CAs'
-      if (restartsMembers(rotation, own)) await confirmRestarts(session, options, why, observed)
+      if (restartsMembers(rotation, resumedRecord)) await confirmRestarts(session, options, why, observed)
       else if (aborting && (!handedOut || options.pause === false))
-        await confirmUnavoidableDowntime(session, options, { names: trustingNewCa(store, observed), why }, observed)
+        await confirmUnavoidableDowntime(
+          session,
+          options,
+          { names: membersTrustingNewCa(store, observed), why },
+          observed,
+        )
     },
     snapshot: { of: session },
-    run: (_, about) => runRotation(rotation, { ...about, intent: { ...about.intent, elsewhere: whole.connections } }),
+    run: (_, about) =>
+      runRotation(rotation, {
+        ...about,
+        // At the end, delete the record also on the hosts that this run leaves out.
+        locatedRecord: { ...about.locatedRecord, elsewhere: fullSession.connections },
+      }),
     report: (_, outcome, about) => reportRotation(rotation, outcome, about),
   }
 }
 
 async function checkRotation(
   { session, options, store, from, aborting, expiry }: Rotation,
-  { observed, own }: Pick<BeforeRun, 'observed' | 'own'>,
+  { observed, resumedRecord }: Pick<BeforeRun, 'observed' | 'resumedRecord'>,
 ): Promise<Problem[]> {
   const { cluster } = session
   // Only a new rotation checks the clocks here. When it is resumed or aborted, they matter only for new certificates.
-  if (own === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
-  if (!aborting) refuseUnfit(session, store, observed, options)
+  if (resumedRecord === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
+  if (!aborting) refuseUnfitImportedCa(session, store, observed, options)
   await session.state.provePassphrase(store)
-  if (own === undefined && expiry === undefined && areAllHealthy(cluster, observed))
-    await refuseUndeliverable(session, options)
-  if (aborting) return checkWayBack(store, from, options, expiry)
+  if (resumedRecord === undefined && expiry === undefined && areAllHealthy(cluster, observed))
+    await refuseUndeliverableIfNeeded(session, options)
+  if (aborting) return checkRollback(store, from, options, expiry)
   // After its last stage has begun, a rotation needs no certificate.
   if (caTargetOf(store, from) === 'trust the new') return []
   refuse(session, checkMoveToSigner(cluster, store))
@@ -144,19 +182,29 @@ async function checkRotation(
   return []
 }
 
-function restartsMembers({ options, store, from, aborting, handedOut }: Rotation, own: BeforeRun['own']): boolean {
+/** Whether this run is expected to restart the members, so that the user is asked first. */
+function restartsMembers(
+  { options, store, from, aborting, handedOut }: Rotation,
+  resumedRecord: BeforeRun['resumedRecord'],
+): boolean {
   const skipsPauses = options.pause === false
   if (!aborting) return skipsPauses || caTargetOf(store, from) === 'trust the old'
-  // Members that have not reached the first pause may need no restart to go back.
-  return (own?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
+  // `told` lists the pauses that were announced. Before the first one, members may need no restart to go back.
+  return (resumedRecord?.told.length ?? 0) > 0 && (!handedOut || skipsPauses)
 }
 
-/** The running members that must restart to go back. An interrupted rollback may have dropped the new CA from `pki/` already. */
-function trustingNewCa(store: PkiStore, observed: ObservedState): NodeName[] {
-  const stored = checksumOf(...trustTexts(store))
+/**
+ * The running members that must restart for a rollback, as they trust the new CA. If an interrupted rollback has
+ * already dropped that CA from `pki/`, they are those whose trust differs from `pki/`.
+ */
+function membersTrustingNewCa(store: PkiStore, observed: ObservedState): NodeName[] {
+  // Each member has the checksum of its CA bundles in `DEPLOYED_TRUST`. While `pki/` has the next CA, an equal checksum
+  // means that the member trusts it; afterwards, a different one does.
+  const checksumInPki = checksumOf(...trustBundleTexts(store))
   return reachedHosts(observed)
     .filter(
-      ([, { process }]) => process && (process.environment['DEPLOYED_TRUST'] === stored) === (store.next !== undefined),
+      ([, { process }]) =>
+        process && (process.environment['DEPLOYED_TRUST'] === checksumInPki) === (store.next !== undefined),
     )
     .map(([name]) => name)
 }
@@ -178,10 +226,13 @@ function nothingToDo(store: PkiStore, options: RotateOptions): string | undefine
   return `${doneText(store)}; this CA is younger than an hour, so no new one is created`
 }
 
+/** If the CA is younger than this, the command counts as a repetition of the rotation that has created it. */
 const justRotatedMs = 60 * 60_000
 
-/** Asks before a restart, because members may still serve clients over connections from before the CA expired. */
-async function agreeToRestart(session: Session, expiry: Expiry): Promise<void> {
+/**
+ * Asks before all members restart at once. In spite of the expiry, they may still serve clients over older connections.
+ */
+async function agreeToRestart(session: Session, expiry: ExpiredPart): Promise<void> {
   const { cluster, ask } = session
   const observed = await observeHosts(session)
   if (voters(cluster, observed).every(({ health }) => health === 'down')) return
@@ -199,7 +250,12 @@ async function agreeToRestart(session: Session, expiry: Expiry): Promise<void> {
  * Refuses an imported CA that does not allow the members' names. The names may have changed since the import, and older
  * releases did not check them.
  */
-function refuseUnfit({ cluster }: Session, store: PkiStore, observed: ObservedState, { to }: RotateOptions): void {
+function refuseUnfitImportedCa(
+  { cluster }: Session,
+  store: PkiStore,
+  observed: ObservedState,
+  { to }: RotateOptions,
+): void {
   const target = store.next ?? (to === 'imported' ? store.importedTarget : undefined)
   if (target === undefined) return
   try {
@@ -223,8 +279,14 @@ function nextCa({ cluster }: Session, observed: ObservedState, { to }: RotateOpt
 }
 
 /** Returns the record of the unfinished rotation with the direction of this command, or a new record. */
-function recordOf(own: OperationRecord | undefined, args: OperationRecord['args'], aborting: boolean): OperationRecord {
+function recordOf(
+  resumedRecord: OperationRecord | undefined,
+  args: OperationRecord['args'],
+  aborting: boolean,
+): OperationRecord {
   const direction = aborting ? 'back' : 'forward'
-  const about = { args: { ...args, ...own?.args, direction }, finish: finishLine(aborting) }
-  return own === undefined ? beginOperation({ name: rotationName, ...about }) : { ...own, ...about }
+  const fields = { args: { ...args, ...resumedRecord?.args, direction }, finish: rotationFinishLine(aborting) }
+  return resumedRecord === undefined
+    ? beginOperation({ name: rotationName, ...fields })
+    : { ...resumedRecord, ...fields }
 }

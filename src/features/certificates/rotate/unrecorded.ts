@@ -5,7 +5,10 @@ import { reachedHosts } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
 
-/** The record of a rotation ends with its cluster, but `pki/` gives both CAs to the next one. */
+/**
+ * The warning for a rotation without its record. `down` or a restore deletes the record, but `pki/` gives both CAs to
+ * the next cluster.
+ */
 export function unrecordedRotation(): Pick<StatusWarning, 'code' | 'message' | 'next'> {
   return {
     code: 'rotation-unrecorded',
@@ -14,15 +17,25 @@ export function unrecordedRotation(): Pick<StatusWarning, 'code' | 'message' | '
   }
 }
 
-/** The adoption of a CA without its key adds a second CA too, but leaves the rotation for later. */
+/**
+ * Whether a rotation has begun. A second CA alone does not show that, as adopting a CA without its key adds one too.
+ */
 export function hasBegunRotation(store: PkiStore): boolean {
   return store.next !== undefined && store.canIssue
 }
 
-/** The hosts decide, because an old copy of `pki/` may be from a rotation that has ended. */
+/**
+ * Warns of a rotation without a record, but only if a host trusts both CAs. `pki/` alone may be an old copy from a
+ * finished rotation.
+ */
 export function unrecordedWarnings(facts: StatusFacts, store: PkiStore | undefined): StatusWarning[] {
   const hosts = reachedHosts(facts.observed)
-  if (store === undefined || !hasBegunRotation(store) || hosts.some(([, on]) => on.operation !== undefined)) return []
+  if (
+    store === undefined ||
+    !hasBegunRotation(store) ||
+    hosts.some(([, hostState]) => hostState.operation !== undefined)
+  )
+    return []
   const trustsBoth = hosts.some(([name]) => {
     const trusted = certificatesOnDisk(facts, name, layoutOf(facts.cluster).peerCa).map((ca) => ca.fingerprint)
     return store.trusted.every((generation) => trusted.includes(store.ca(generation, 'peer').fingerprint))

@@ -3,7 +3,7 @@ import { endOfKeylessCa } from '#desired/lost-ca-key.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { endOfLeftSigner } from '../signer/rotation.ts'
+import { endOfFormerSigner } from '../signer/rotation.ts'
 import { rotationArgs } from './arguments.ts'
 import { caTargetOf } from './ca-stages.ts'
 
@@ -11,20 +11,27 @@ import { caTargetOf } from './ca-stages.ts'
  * Names the expired thing that cannot be renewed: the old CA, the certificates of a signer that the inventory no longer
  * names, or those of a CA whose key is lost.
  */
-export type Expiry = 'CA' | 'certificates' | 'keyless'
+export type ExpiredPart = 'CA' | 'certificates' | 'keyless'
 
-export function oldCaGeneration(store: PkiStore, own: OperationRecord | undefined): number {
-  return rotationArgs(own).from ?? store.trusted[0] ?? store.generation
+/** The number of the CA that a rotation replaces: from the record of an unfinished rotation, or else from `pki/`. */
+export function oldCaGeneration(store: PkiStore, resumedRecord: OperationRecord | undefined): number {
+  return rotationArgs(resumedRecord).from ?? store.trusted[0] ?? store.generation
 }
 
-export function expiryOf(store: PkiStore, from: number, nowMs: number): Expiry | undefined {
+/** Tells what has expired of the old CA, whose generation is `from`. Undefined if nothing has. */
+export function expiryOf(store: PkiStore, from: number, nowMs: number): ExpiredPart | undefined {
   if (store.expiringCa(from).notAfter.getTime() <= nowMs) return 'CA'
   if ((endOfKeylessCa(store, from)?.getTime() ?? Infinity) <= nowMs) return 'keyless'
-  return (endOfLeftSigner(store, from)?.getTime() ?? Infinity) <= nowMs ? 'certificates' : undefined
+  return (endOfFormerSigner(store, from)?.getTime() ?? Infinity) <= nowMs ? 'certificates' : undefined
 }
 
 /** Finds the reason why a rotation cannot go back. After an `expiry`, members would reject the old certificates. */
-export function checkWayBack(store: PkiStore, from: number, { abort }: { abort?: true }, expiry?: Expiry): Problem[] {
+export function checkRollback(
+  store: PkiStore,
+  from: number,
+  { abort }: { abort?: true },
+  expiry?: ExpiredPart,
+): Problem[] {
   if (abort === true && caTargetOf(store, from) === 'trust the new')
     return refusal({
       message: 'members have begun to trust only the new CA, so the rotation cannot be cancelled',
@@ -54,14 +61,18 @@ export function checkWayBack(store: PkiStore, from: number, { abort }: { abort?:
   })
 }
 
+/** Whether `--abort` can still cancel the CA rotation of this record. */
 export function canGoBack(store: PkiStore, record: OperationRecord): boolean {
   const from = oldCaGeneration(store, record)
-  // A host can claim any number.
+  // The record may come from a host, and name a CA that does not exist.
   if (!store.authorities.some(({ generation }) => generation === from)) return true
-  return checkWayBack(store, from, { abort: true }, expiryOf(store, from, Date.now())).length === 0
+  return checkRollback(store, from, { abort: true }, expiryOf(store, from, Date.now())).length === 0
 }
 
-/** After a takeback without the CA's key, clients may have certificates of other CAs, and none can get one of this CA. */
+/**
+ * Whether a rollback is impossible because `pki/` was rebuilt from the hosts without the old CA's key. Clients may then
+ * have certificates of other CAs, and cannot get one of the old CA.
+ */
 export function isOneWay(store: PkiStore, from: number): boolean {
   return store.records.takenBack.length > 0 && endOfKeylessCa(store, from) !== undefined
 }

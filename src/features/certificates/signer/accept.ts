@@ -6,15 +6,16 @@ import { suggest } from '#base/suggest.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { PendingRequest } from '#pki/signer/pending.ts'
 import { readCertificateFile } from '#pki/signer/read-file.ts'
-import { labelOf } from '#pki/signer/request.ts'
+import { requestLabel } from '#pki/signer/request.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { withLocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { outstanding, refuseUnlessByHand } from './by-hand.ts'
 
 /**
- * Imports signed certificates into `pki/`, and changes no host. Keeps the valid ones even if others are rejected, so
- * that the CA must sign only the rejected ones again.
+ * Runs `certs accept`. An external CA has signed the requests that `certs request` has written; this imports these
+ * certificates, the answers, into the local directory `pki/`, and changes no host. The valid ones are kept even if
+ * others are rejected, so that the CA must sign only those again.
  */
 export function certsAccept(paths: readonly string[], options: CommonOptions): Promise<ExitCode> {
   return withLocalSession({ ...options, changes: 'certs accept' }, async ({ cluster, store, printNote }) => {
@@ -27,8 +28,9 @@ export function certsAccept(paths: readonly string[], options: CommonOptions): P
     const { answers, notes, errors } = readAnswers(store, paths.flatMap(filesIn))
     await store.signing.accept(answers)
     for (const note of notes) printNote(note)
-    const open = outstanding(store)
-    if (open.length > 0) printNote(`still outstanding: ${open.map(labelOf).join(', ')}`)
+    const unanswered = outstanding(store)
+    if (unanswered.length > 0) printNote(`still outstanding: ${unanswered.map(requestLabel).join(', ')}`)
+    // An answered request stays `pending` until a command uses its certificate.
     else if (store.signing.pending.length > 0)
       printNote(`all requests are answered: run the paused command again, or else ${suggest`up`}`)
     if (errors.length > 0) throw combineErrors(errors, `${errors.length} answers were not accepted`)
@@ -45,7 +47,7 @@ interface ReadAnswers {
 /** Finds the request of each certificate by its key. */
 function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
   const read: ReadAnswers = { answers: new Map(), notes: [], errors: [] }
-  const collecting = (work: () => void): void => {
+  const collectingErrors = (work: () => void): void => {
     try {
       work()
     } catch (error) {
@@ -53,33 +55,36 @@ function readAnswers(store: PkiStore, files: readonly string[]): ReadAnswers {
       read.errors.push(error)
     }
   }
-  let leaves = 0
+  let candidateCount = 0
   for (const file of files)
-    collecting(() => {
-      // Skip CA certificates, which are the chain. Keep one that matches a request: the signer used a wrong profile.
-      const own = readCertificateFile(file).filter((each) => !each.isCa || store.signing.requestOf(each) !== undefined)
-      if (own.length === 0) read.notes.push(`${file}: skipped, as it contains only CAs`)
-      for (const certificate of own) collecting(() => take(store, read, certificate, file))
-      leaves += own.length
+    collectingErrors(() => {
+      // Skip the CA certificates of the chain. One that matches a request was signed with a wrong profile, so keep it
+      // for the check to report.
+      const candidates = readCertificateFile(file).filter(
+        (each) => !each.isCa || store.signing.requestOf(each) !== undefined,
+      )
+      if (candidates.length === 0) read.notes.push(`${file}: skipped, as it contains only CAs`)
+      for (const certificate of candidates) collectingErrors(() => addAnswer(store, read, certificate, file))
+      candidateCount += candidates.length
     })
-  if (leaves === 0 && read.errors.length === 0)
+  if (candidateCount === 0 && read.errors.length === 0)
     read.errors.push(
       usageError('these files contain no answer to a request', 'name the certificates that the CA has issued'),
     )
   return read
 }
 
-function take(store: PkiStore, { answers, notes }: ReadAnswers, certificate: Certificate, file: string): void {
+function addAnswer(store: PkiStore, { answers, notes }: ReadAnswers, certificate: Certificate, file: string): void {
   const pending = store.signing.requestOf(certificate)
   if (pending === undefined) {
     if (!store.knows(certificate.serial)) throw unrequested(certificate, file)
     notes.push(`${file}: "${certificate.subject}" is already in use, or was replaced`)
     return
   }
-  const others = [...answers].flatMap(([each, answer]) => (each === pending ? [] : [answer]))
-  store.signing.check(pending, certificate, others, file)
+  const otherAnswers = [...answers].flatMap(([each, answer]) => (each === pending ? [] : [answer]))
+  store.signing.check(pending, certificate, otherAnswers, file)
   if (store.signing.answerOf(pending)?.fingerprint !== certificate.fingerprint) answers.set(pending, certificate)
-  notes.push(`accepted ${labelOf(pending)}, valid until ${certificate.notAfter.toISOString().slice(0, 10)}`)
+  notes.push(`accepted ${requestLabel(pending)}, valid until ${certificate.notAfter.toISOString().slice(0, 10)}`)
 }
 
 function unrequested({ subject }: Certificate, file: string): DeployError {
@@ -94,7 +99,7 @@ function unrequested({ subject }: Certificate, file: string): DeployError {
   })
 }
 
-/** Answers are often saved beside their requests. */
+/** The file itself, or the files of a directory. Skips our requests (`.csr`), beside which answers are often saved. */
 function filesIn(path: string): string[] {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) return [path]
   return readdirSync(path, { withFileTypes: true })
@@ -104,7 +109,7 @@ function filesIn(path: string): string[] {
     .toSorted()
 }
 
-/** A CA may return an answer under the name of its request. */
+/** Whether a `.csr` file holds a certificate. A CA may return its answer under the name of the request. */
 function hasCertificate(file: string): boolean {
   try {
     return readCertificateFile(file).length > 0

@@ -1,9 +1,10 @@
 import { refuseForbidden } from '#desired/ca-limits.ts'
-import { adminName, type NamedRequest } from '#desired/certificate-requests.ts'
+import type { NamedRequest } from '#desired/certificate-requests.ts'
 import { ClusterPki } from '#desired/cluster-pki.ts'
-import type { Renewal } from '#desired/renewal.ts'
+import { isOfNodes, type Renewal } from '#desired/renewal.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { isUsersClient } from '#pki/own-client.ts'
 import { isRequestDue } from '#pki/reissue.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import type { SignerCa } from '#pki/signer/signing.ts'
@@ -12,18 +13,20 @@ import type { Session } from '#session/session.ts'
 import { allSignedBy, forRotation } from './wanted.ts'
 
 /**
- * Stores a request for each certificate that is missing, differs from the inventory, expires soon, or is needed for a
- * rotation to the signer.
+ * For an external CA (`tls.signer`) at which a person gets certificates signed. Stores a signing request in `pki/` for
+ * each certificate that is missing, revoked, differs from the inventory or expires soon. If the cluster must first
+ * rotate to that CA, requests the certificates for the rotation instead.
  */
 export async function requestAllDue(session: Session, store: PkiStore, observed: ObservedState): Promise<void> {
   const { cluster, state, emit } = session
   const ca = store.signerCa()
-  const moves = store.next !== undefined || differsFromSigner(store)
-  const rotation = moves ? forRotation(cluster, store, observed) : undefined
+  // `store.next` is set while a CA rotation is unfinished.
+  const needsRotation = store.next !== undefined || differsFromSigner(store)
+  const rotation = needsRotation ? forRotation(cluster, store, observed) : undefined
   if (rotation !== undefined) return request(store, rotation.wanted, rotation.ca)
   if (ca === undefined) return
   const pki = new ClusterPki({ cluster, state, emit, replacesRevoked: true })
-  const due = [...pki.due(store, observed), ...pki.outdated(store, observed)]
+  const due = [...pki.certificates.due(store, observed), ...pki.certificates.outdated(store, observed)]
   const wanted = allSignedBy(ca, cluster, store, observed).filter(
     (each) => isExpiring(store, each) || due.some(({ name, kind }) => name === each.name && kind === each.kind),
   )
@@ -42,10 +45,12 @@ export async function requestExpiring(
 ): Promise<void> {
   const ca = store.signerCa()
   if (ca === undefined || store.next !== undefined || differsFromSigner(store)) return
-  // `status` reports clients outside the inventory, which may be gone.
+  // Leave out clients that are not in the inventory, as they may no longer exist. `status` reports those.
   const wanted = allSignedBy(ca, cluster, store, observed)
-    .filter(({ name, kind }) => kind !== 'client' || name === adminName || Object.hasOwn(cluster.tls.clients, name))
-    .filter((each) => kinds.has(each.kind) && nodes?.has(each.name) !== false && isExpiring(store, each))
+    .filter((each) => !isUsersClient(each) || Object.hasOwn(cluster.tls.clients, each.name))
+    .filter(
+      (each) => kinds.has(each.kind) && (nodes === undefined || isOfNodes(each, nodes)) && isExpiring(store, each),
+    )
   await store.signing.prepare(wanted, ca)
 }
 

@@ -5,8 +5,8 @@ import type { PkiStore } from '#pki/store.ts'
 import { allSignedBy } from './wanted.ts'
 
 /**
- * Gets the peer certificates with the reserved name from a signer, before `pki/` records that members need it. From
- * then on, every command would wait for these certificates, even a restore.
+ * Gets the peer certificates with the reserved name from a signer, before `pki/` records that members need that name.
+ * Once it does, every command would wait for these certificates, even a restore.
  */
 export async function signPeerNames(cluster: Cluster, store: PkiStore, observed: ObservedState): Promise<void> {
   const ca = store.signerCa()

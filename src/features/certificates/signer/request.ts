@@ -10,7 +10,7 @@ import { observeHosts } from '#observe/hosts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { loadRequest, type PendingRequest } from '#pki/signer/pending.ts'
 import type { PkiStore } from '#pki/store.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
 import { checkPkiMatch } from '#preflight/certificates/pki-match.ts'
 import { sharedCaProblems } from '#preflight/certificates/signer.ts'
 import { withLocalSession } from '#session/local-session.ts'
@@ -27,7 +27,11 @@ export interface RequestOptions extends CommonOptions {
   discard?: true
 }
 
-/** Reads the hosts, because certificates contain their names and addresses. A second run writes the same requests. */
+/**
+ * The command `certs request`, for an external CA (`tls.signer`) at which a person has certificates signed. Writes a
+ * signing request for each certificate that is due; a second run writes the same ones. It reads the hosts, as
+ * certificates contain their names and addresses.
+ */
 export function certsRequest(options: RequestOptions): Promise<ExitCode> {
   if (options.discard === true) return discard(options)
   return withSession({ command: 'certs request' }, options, async (session) => {
@@ -35,12 +39,12 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
     const note = (message: string): void => emit({ type: 'note', message })
     refuseUnlessByHand(cluster)
     const directory = resolve(options.out ?? 'requests')
-    refuseUnwritable(directory, 'the requests')
-    // Check now whether the CA is shared with others, because changing the CA is harder once it has signed.
+    refuseUnwritablePki(directory, 'the requests')
+    // Check now whether the external CA also signs for others, because changing the CA is harder once it has signed.
     refuse(session, sharedCaProblems(cluster))
     const observed = await observeHosts(session)
     const store = await storeFor(session, observed)
-    // Without TLS, only a paused `tls enable` has made requests.
+    // Without TLS nothing is due, but a paused `tls enable` may have left requests, which are written below.
     if (cluster.tls.mode !== 'off') await requestAllDue(session, store, observed)
     for (const { name } of cluster.nodes.filter((node) => reached(observed, node.name) === undefined))
       emit({
@@ -53,7 +57,9 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
       pending,
       path: join(directory, fileNameOf(cluster.name, pending, all)),
     }))
-    writeFiles(files.map(({ pending, path }) => ({ path, content: loadRequest(store.folder, pending), mode: 0o644 })))
+    writeFiles(
+      files.map(({ pending, path }) => ({ path, content: loadRequest(store.folder, pending), publicMode: 0o644 })),
+    )
     for (const { pending, path } of files) note(`${path}: ${describe(pending)}`)
     note(
       files.length === 0
@@ -65,18 +71,22 @@ export function certsRequest(options: RequestOptions): Promise<ExitCode> {
 }
 
 /**
- * Opens `pki/`, or creates it after the checks of the first `up`, so that an existing cluster gets no second `pki/`.
+ * Opens `pki/`, or creates it if this command comes before the first `up`. It then runs the same checks as that `up`,
+ * so that an existing cluster gets no second `pki/`.
  */
 async function storeFor(session: Session, observed: ObservedState): Promise<PkiStore> {
   const { cluster, state, emit } = session
   const store = await state.openPkiToSign()
   refuse(session, checkPkiMatch(cluster, observed, store))
   const pki = new ClusterPki({ cluster, state, emit, isFirstUp: true })
+  // If `tls.signer` has changed and nothing is signed yet, this replaces the CA in the store.
   if (store !== undefined) return pki.withSigner(store, observed)
   await refuseMismatch(session, observed, { scope: wholeInventory })
   const created = await state.createPki(cluster.tls, issueTimes(observed, Date.now(), cluster.tls.leafDays).notBefore)
-  const peerName = pki.peerName(undefined, { kind: 'bootstrap' })
-  if (peerName !== undefined) await created.setPeerName(peerName)
+  // With authentication, peer certificates may need a common name that only members have, to keep clients away from the
+  // peer port. Record that before the first request is made.
+  const peerNameStage = pki.peerName(undefined, { kind: 'bootstrap' })
+  if (peerNameStage !== undefined) await created.setPeerName(peerNameStage)
   return created
 }
 
@@ -90,7 +100,10 @@ function discard(options: RequestOptions): Promise<ExitCode> {
   })
 }
 
-/** A member has two requests of one kind if its renewal and its new address both wait. */
+/**
+ * The file name of a request. A second one of the same kind gets a suffix, as when a member's renewal and its new
+ * address both wait.
+ */
 function fileNameOf(cluster: string, pending: PendingRequest, all: readonly PendingRequest[]): string {
   const { name, kind, revision } = pending
   const isFirst = all.find((other) => other.name === name && other.kind === kind) === pending

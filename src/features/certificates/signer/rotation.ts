@@ -27,9 +27,11 @@ export function refuseImportBesideSigner({ pki }: Cluster): void {
 export function checkMoveToSigner(cluster: Cluster, store: PkiStore): Problem[] {
   const { signer } = cluster.pki
   if (signer === undefined || store.next !== undefined) return []
-  const isApart = hasPeerCa(store.authorities, store.generation)
-  const reliesOnIt = isApart && cluster.auth !== undefined && store.peerName !== 'required'
-  if (reliesOnIt && signer.for.includes('peer') && peerPortOf(cluster, undefined).admits === 'clients')
+  const hasSeparatePeerCa = hasPeerCa(store.authorities, store.generation)
+  // etcd checks no roles at the peer port. Unless members require their reserved common name there, only the separate
+  // CA keeps clients out.
+  const reliesOnPeerCa = hasSeparatePeerCa && cluster.auth !== undefined && store.peerName !== 'required'
+  if (reliesOnPeerCa && signer.for.includes('peer') && peerPortOf(cluster, undefined).admits === 'clients')
     return refusal({
       code: 'peer-port-open',
       message:
@@ -55,9 +57,10 @@ export async function signAhead({ cluster, emit }: Session, store: PkiStore, obs
  * Returns when the first member certificate expires, if the inventory no longer names its signer. This has the same
  * effect as the expiry of the CA.
  */
-export function endOfLeftSigner(store: PkiStore, generation: number): Date | undefined {
+export function endOfFormerSigner(store: PkiStore, generation: number): Date | undefined {
   const ca = store.signerCa(generation)
   if (ca === undefined || isSignerOf(store.signing.signer, ca.certificate)) return undefined
+  // `formed` is the record of the current cluster.
   const members = store.records.formed?.members?.map(({ name }) => name) ?? []
   return [...members, sharedLeafName, adminName]
     .flatMap((name) => (ca.kinds ?? []).flatMap((kind) => store.leaf(name, kind, generation)?.certificate ?? []))
@@ -65,9 +68,12 @@ export function endOfLeftSigner(store: PkiStore, generation: number): Date | und
     .toSorted((one, other) => one.getTime() - other.getTime())[0]
 }
 
-/** A pause may take longer than the certificates of a signer last. */
-export function warnOfLeftSigner({ emit }: Session, store: PkiStore, next: string): void {
-  const end = endOfLeftSigner(store, store.generation)
+/**
+ * Warns at a pause that the old signer's certificates can no longer be renewed, as they may expire before the user
+ * continues.
+ */
+export function warnOfFormerSigner({ emit }: Session, store: PkiStore, next: string): void {
+  const end = endOfFormerSigner(store, store.generation)
   if (end === undefined) return
   emit({
     type: 'warning',

@@ -5,15 +5,16 @@ import { adminName } from '#desired/certificate-requests.ts'
 import { usableClients } from '#desired/revoked-clients.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { LeafKind } from '#pki/leaf.ts'
+import { hostAdminName } from '#pki/own-client.ts'
 import { isRequestDue } from '#pki/reissue.ts'
-import { labelOf } from '#pki/signer/request.ts'
+import { requestLabel } from '#pki/signer/request.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { signerDifferences } from '#preflight/certificates/signer.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
 
-/** A certificate that waits for a person. */
+/** A certificate that a person must get signed by an external CA, as `status` shows it. */
 export interface CertificateRequestStatus {
   /** The member or client. */
   name: string
@@ -65,34 +66,35 @@ export function signerStatus(cluster: Cluster, store: PkiStore | undefined, now:
 function requestsOf(cluster: Cluster, store: PkiStore, now: Date): CertificateRequestStatus[] {
   const notAfter = (name: string, kind: LeafKind): string | null =>
     store.leaf(name, kind)?.certificate.notAfter.toISOString() ?? null
-  const made = store.signing.pending.map((pending): CertificateRequestStatus => {
+  const pendingStatuses = store.signing.pending.map((pending): CertificateRequestStatus => {
     const { name, kind, since } = pending
     const state = store.signing.answerOf(pending) === undefined ? 'outstanding' : 'accepted'
     return { name, use: kind, state, since, notAfter: notAfter(name, kind) }
   })
   const members = [...new Set(cluster.nodes.map(({ name }) => memberLeafName(cluster, name)))]
+  const admins = [adminName, ...cluster.nodes.map(({ name }) => hostAdminName(name))]
   const due = (store.signerCa()?.kinds ?? []).flatMap((use) =>
-    (use === 'client' ? [adminName, ...usableClients(store)] : members).flatMap((name): CertificateRequestStatus[] => {
+    (use === 'client' ? [...admins, ...usableClients(store)] : members).flatMap((name): CertificateRequestStatus[] => {
       const certificate = store.leaf(name, use)?.certificate
       if (certificate === undefined || !isRequestDue(certificate, now)) return []
-      const isMade = made.some((each) => each.name === name && each.use === use)
+      const isMade = pendingStatuses.some((each) => each.name === name && each.use === use)
       return isMade ? [] : [{ name, use, state: 'due', since: null, notAfter: notAfter(name, use) }]
     }),
   )
-  return [...due, ...made]
+  return [...due, ...pendingStatuses]
 }
 
 function requestLines({ certificateRequests = [] }: Json, colors: Colors): string[] {
   return [...Map.groupBy(certificateRequests, ({ state }) => state)].flatMap(([state, all]) => {
-    const first = (of: 'since' | 'notAfter'): string | undefined =>
-      all.flatMap((each) => each[of]?.slice(0, 10) ?? []).toSorted()[0]
-    const which = all.map(({ name, use }) => labelOf({ name, kind: use })).join(', ')
+    const earliest = (field: 'since' | 'notAfter'): string | undefined =>
+      all.flatMap((each) => each[field]?.slice(0, 10) ?? []).toSorted()[0]
+    const which = all.map(({ name, use }) => requestLabel({ name, kind: use })).join(', ')
     const expiry =
-      first('notAfter') === undefined ? '' : `; the first present certificate expires on ${first('notAfter')}`
+      earliest('notAfter') === undefined ? '' : `; the first present certificate expires on ${earliest('notAfter')}`
     const [what, next] = {
       due: ['requests are due', `write them for the CA: ${suggest`certs request --out DIR`}`],
       outstanding: [
-        `requests are outstanding since ${first('since')}`,
+        `requests are outstanding since ${earliest('since')}`,
         `take the answers of the CA: ${suggest`certs accept FILES`}; or forget the requests: ${suggest`certs request --discard`}`,
       ],
       accepted: ['answers are accepted, but not in use', `run the paused command again, or else: ${suggest`up`}`],

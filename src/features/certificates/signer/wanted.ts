@@ -7,13 +7,16 @@ import { isClientRevoked, usableClients } from '#desired/revoked-clients.ts'
 import { narrowedRequest } from '#desired/signed-certificates.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
-import { newestOf } from '#pki/client-files.ts'
+import { newestClientLeaf } from '#pki/client-files.ts'
 import type { IssueTimes } from '#pki/leaf.ts'
 import { issuingCaOf } from '#pki/signer/issuing-ca.ts'
 import type { SignerCa } from '#pki/signer/signing.ts'
 import type { PkiStore } from '#pki/store.ts'
 
-/** Every certificate that this CA signs for the cluster, also for clients that only `certs issue` knows. */
+/**
+ * Describes every certificate that the cluster needs from this external CA (`tls.signer`), including those of clients
+ * that are not in the inventory, but were made with `certs issue`.
+ */
 export function allSignedBy(
   ca: SignerCa,
   cluster: Cluster,
@@ -21,13 +24,15 @@ export function allSignedBy(
   observed: ObservedState,
 ): (NamedRequest & IssueTimes)[] {
   const times = issueTimes(observed, Date.now(), cluster.tls.leafDays)
+  // Peer certificates get the common name that is reserved for members, if the cluster uses it. Optional names such as
+  // localhost are dropped if the CA forbids them (`allowedRequest`), or the inventory says so (`narrowedRequest`).
   const named = leafRequests(cluster, new Map(reachedHosts(observed)))
     .filter((request) => !isClientRevoked(store, request))
     .map((request) => allowedRequest(withPeerName(request, cluster, store.peerName), ca.certificate))
     .map((request) => ({ ...narrowedRequest(request, cluster), ...times }))
   const others = usableClients(store)
     .filter((name) => !Object.hasOwn(cluster.tls.clients, name))
-    .map((name) => clientRequest(cluster, name, {}, { before: newestOf(store, name)?.certificate, ...times }))
+    .map((name) => clientRequest(cluster, name, {}, { before: newestClientLeaf(store, name)?.certificate, ...times }))
   return [...named, ...others].filter(({ kind }) => ca.kinds?.includes(kind) === true)
 }
 
@@ -40,6 +45,7 @@ export function forRotation(
   const { signer } = cluster.pki
   const { next } = store
   const planned = signer && { certificate: issuingCaOf(signer).certificate, kinds: signer.for }
+  // Once a rotation has begun, `next` is the generation of its new CA in `pki/`. Before that, the inventory names it.
   const ca = next === undefined ? planned : store.signerCa(next)
   if (ca === undefined) return undefined
   const all = allSignedBy(ca, cluster, store, observed)

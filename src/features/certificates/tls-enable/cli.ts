@@ -15,7 +15,7 @@ import { declareCommand, declareParent } from '#session/declare-command.ts'
 export function addTls(root: Command, end: (code: ExitCode) => void): void {
   const tls = declareParent(root, 'tls', {
     group: 'Operate',
-    place: 80,
+    position: 80,
     summary: 'enable TLS, or admit only members at the peer port',
   }).description('enable TLS, or admit only members at the peer port')
   const enable = declareCommand(tls, 'enable', { kind: 'changes' })

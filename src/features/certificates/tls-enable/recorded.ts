@@ -3,8 +3,8 @@ import type { OperationRecord } from '#engine/operation.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedState, ReachedHost } from '#observe/state.ts'
-import { finishLine, progressOnHosts, type Progress, type RecordedOperation } from '#session/operation/recorded.ts'
-import { isHttps, enablingTls, likeOthers } from './tls-stages.ts'
+import { finishLine, progressOnHosts, type ChangesSoFar, type RecordedOperation } from '#session/operation/recorded.ts'
+import { isHttps, enablingTls, tlsStageOfOthers } from './tls-stages.ts'
 
 export const recordedTlsEnable = {
   stages: async () => {
@@ -12,14 +12,14 @@ export const recordedTlsEnable = {
     return { stages: playbook.stages, running: enablingTls }
   },
   progress: tlsOf,
-  joining: ({ cluster }, _, others) => Promise.resolve({ change: likeOthers(cluster, others) }),
+  joining: ({ cluster }, _, others) => Promise.resolve({ change: tlsStageOfOthers(cluster, others) }),
 } satisfies RecordedOperation
 
-function tlsOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): Progress {
+function tlsOf(cluster: Cluster, operation: OperationRecord, observed: ObservedState): ChangesSoFar {
   return progressOnHosts(
     cluster,
     observed,
-    (on) => usesTls(cluster, on),
+    (hostState) => usesTls(cluster, hostState),
     (names) => ({
       why: `${names} already uses TLS, and there is no way back to http`,
       next: [finishLine(operation)],

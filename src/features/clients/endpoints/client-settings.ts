@@ -9,9 +9,9 @@ export interface ClientAccess {
   /** Present if the members require client certificates. */
   certFile?: string
   keyFile?: string
-  /** With `--for`, if the inventory has `auth`: the user as whom the program logs in. */
+  /** The etcd user as whom the program logs in. Present if a program was named and the inventory has `auth`. */
   user?: string
-  /** Present if the login needs a password. It is only a placeholder. */
+  /** Present if the login needs a password. It is always a placeholder, never the real one. */
   password?: string
 }
 
@@ -19,18 +19,21 @@ export const passwordPlaceholder = 'PASSWORD'
 
 /** The programs that have their own output format. */
 export const programs = [...programNames, 'dns'] as const
-export type Program = (typeof programs)[number]
+export type SupportedProgram = (typeof programs)[number]
 
-/** `sni`: a name that the certificates of all members contain. */
+/**
+ * Returns the configuration with which a program connects to the cluster, in that program's own format. `version` is
+ * etcd's. `sni` is a name that the certificates of all members contain; only APISIX needs it.
+ */
 export function clientSettings(
-  program: Exclude<Program, 'haproxy' | 'dns'>,
+  program: Exclude<SupportedProgram, 'haproxy' | 'dns'>,
   access: ClientAccess,
   version: string,
   sni?: string,
 ): string {
   const { endpoints, user, password, ...files } = access
   const username = password === undefined ? undefined : (user ?? 'USER')
-  const all = endpoints.join(',')
+  const urlList = endpoints.join(',')
   const { caFile, certFile, keyFile } = files
   const hosts = endpoints.map((url) => url.replace(/^https?:\/\//, ''))
   const hasTls = caFile !== undefined
@@ -41,20 +44,20 @@ export function clientSettings(
       const named = fields({ caFile: 'ETCDCTL_CACERT', certFile: 'ETCDCTL_CERT', keyFile: 'ETCDCTL_KEY' }, files)
       const login = username === undefined ? [] : [['ETCDCTL_USER', username] as const]
       const exported = lines(
-        [...api, ['ETCDCTL_ENDPOINTS', all], ...named, ...login],
+        [...api, ['ETCDCTL_ENDPOINTS', urlList], ...named, ...login],
         ([name, value]) => `export ${name}=${quoteIfNeeded(value)}`,
       )
-      // As a comment, so that `eval` of this output sets no wrong password.
-      const asks = `# etcdctl asks for the password, unless you set it: export ETCDCTL_PASSWORD=${password}\n`
-      return username === undefined ? exported : exported + asks
+      // Print the password only as a comment, so that `eval` of this output does not set the placeholder.
+      const passwordHint = `# etcdctl asks for the password, unless you set it: export ETCDCTL_PASSWORD=${password}\n`
+      return username === undefined ? exported : exported + passwordHint
     }
     case 'kube-apiserver': {
       const named = fields({ caFile: 'etcd-cafile', certFile: 'etcd-certfile', keyFile: 'etcd-keyfile' }, files)
-      return lines([['etcd-servers', all], ...named], flag)
+      return lines([['etcd-servers', urlList], ...named], flag)
     }
     case 'k3s': {
       const names = { caFile: 'datastore-cafile', certFile: 'datastore-certfile', keyFile: 'datastore-keyfile' }
-      return lines([['datastore-endpoint', all], ...fields(names, files)], flag)
+      return lines([['datastore-endpoint', urlList], ...fields(names, files)], flag)
     }
     case 'kubeadm': {
       const external = { endpoints, caFile, certFile, keyFile }
@@ -99,7 +102,7 @@ export function clientSettings(
       const named = fields({ caFile: 'ETCD_CA_CERT_FILE', certFile: 'ETCD_CERT_FILE', keyFile: 'ETCD_KEY_FILE' }, files)
       const login = username === undefined ? {} : { ETCD_USERNAME: username, ETCD_PASSWORD: passwordPlaceholder }
       return lines(
-        [['DATASTORE_TYPE', 'etcdv3'], ['ETCD_ENDPOINTS', all], ...named, ...Object.entries<string>(login)],
+        [['DATASTORE_TYPE', 'etcdv3'], ['ETCD_ENDPOINTS', urlList], ...named, ...Object.entries<string>(login)],
         ([name, value]) => `${name}=${quoteIfNeeded(value)}`,
       )
     }
@@ -134,7 +137,7 @@ function yaml(mapping: Mapping, indent = ''): string {
 type Files = Pick<ClientAccess, 'caFile' | 'certFile' | 'keyFile'>
 type Field = readonly [name: string, value: string]
 
-/** Lists the files that exist, in this order. */
+/** Pairs the path of each file that is set with the program's name for that setting. */
 function fields(names: Record<keyof Files, string>, files: Files): Field[] {
   return (['caFile', 'certFile', 'keyFile'] as const).flatMap((file) => {
     const value = files[file]
@@ -146,7 +149,7 @@ function lines(all: readonly Field[], line: (field: Field) => string): string {
   return all.map((field) => `${line(field)}\n`).join('')
 }
 
-/** Returns nothing without values. In a quoted word of a Corefile, only the quote is escaped. */
+/** A line of CoreDNS's Corefile, or '' without values. Inside quotes, that format escapes only the quote itself. */
 function corefileLine(name: string, values: readonly (string | undefined)[]): string {
   const words = values
     .filter((value) => value !== undefined)

@@ -6,23 +6,28 @@ import { adminName } from '#desired/certificate-requests.ts'
 import { prometheusName, refuseReserved } from '#desired/client-certificate.ts'
 import { isClientRevoked, usableClients } from '#desired/revoked-clients.ts'
 import { clientPrograms } from '#etcd/client-programs.ts'
+import { leastForKubeadm } from '#etcd/releases/changes.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
-import { newestOf } from '#pki/client-files.ts'
+import { newestClientLeaf } from '#pki/client-files.ts'
 import { leafPath } from '#pki/files.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { needStore, withLocalSession, type LocalSession } from '#session/local-session.ts'
 import type { CommonOptions } from '#session/options.ts'
-import { clientSettings, type ClientAccess, type Program } from './client-settings.ts'
+import { clientSettings, type ClientAccess, type SupportedProgram } from './client-settings.ts'
 import { dnsRecords } from './dns-records.ts'
-import { checksClientPort, haproxyConfig, listenPlace, listenWarnings } from './haproxy.ts'
+import { checksClientPort, haproxyConfig, parseListenAddress, listenWarnings, refuseCheckWithKey } from './haproxy.ts'
 import { accessOf, clientOfUser, loginFor, loginNotes } from './login.ts'
 import { commonServerNames, sniOf } from './server-names.ts'
 
+/**
+ * The options of `endpoints`. `for` is the program whose settings are printed, `client` names the client certificate,
+ * and `dir` is the directory of its files on the client's machine.
+ */
 export interface EndpointsOptions extends CommonOptions {
-  for?: Program
+  for?: SupportedProgram
   client?: string
   user?: string
   dir?: string
@@ -30,15 +35,17 @@ export interface EndpointsOptions extends CommonOptions {
   domain?: string
 }
 
+/** The output of `endpoints --json`. */
 export interface EndpointsJson extends ClientAccess {
   v: 1
   type: 'endpoints'
 }
 
-const leastForKubeadm = '3.5.24'
-
-/** Prints the client URLs of the cluster, without connecting to the hosts. It prints paths of keys, but no secrets. */
-export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
+/**
+ * The command `endpoints`: prints the client URLs of the cluster, or with `--for` the settings of a client program. It
+ * connects to no host. It prints paths of keys, but no secrets.
+ */
+export function printEndpoints(options: EndpointsOptions): Promise<ExitCode> {
   return withLocalSession(options, (session) => {
     const { cluster } = session
     refuseUnfitOptions(options)
@@ -55,7 +62,11 @@ export function endpoints(options: EndpointsOptions): Promise<ExitCode> {
         `kubeadm 1.34 and later needs etcd ${leastForKubeadm} or later, and this cluster has ${cluster.version}: see ${suggestAsIs`upgrade --help`}`,
       )
     for (const note of loginNotes(login, options, client)) session.printNote(note)
+    // Another controller may have replaced the admin's certificate. This command cannot see that, as it reads no host.
+    if (client === adminName)
+      session.printNote(`each rotate-certs revokes this certificate; if etcd rejects it, see why: ${suggest`status`}`)
     warnOfMissing(session)
+    // A delivery is an entry of the inventory by which etcd-deploy itself copies the files to the client's machines.
     const isDelivered = cluster.deliveries?.some((each) => each.client === client && each.directory === dir) === true
     if (client !== undefined && dir !== undefined && !isDelivered)
       session.printNote(
@@ -71,12 +82,17 @@ function refuseUnfitOptions({ for: program, listen, domain, dir = '' }: Endpoint
   if (program === 'haproxy' && /\p{Cc}/u.test(dir)) throw usageError('--dir contains control characters')
 }
 
-function settingsFor(session: LocalSession, program: Program, access: ClientAccess, options: EndpointsOptions): string {
+function settingsFor(
+  session: LocalSession,
+  program: SupportedProgram,
+  access: ClientAccess,
+  options: EndpointsOptions,
+): string {
   const { cluster, store, printNote } = session
   const names = commonServerNames(cluster, store)
   if (program === 'dns') return dnsRecords(cluster, store, options.domain)
   if (program === 'haproxy') {
-    const listen = listenPlace(options.listen)
+    const listen = parseListenAddress(options.listen)
     for (const warning of listenWarnings(cluster, names, listen)) printNote(warning)
     return haproxyConfig(cluster, listen, access)
   }
@@ -91,6 +107,7 @@ function settingsFor(session: LocalSession, program: Program, access: ClientAcce
 
 /** Warns of members that `pki/` records but an old inventory lacks, because the output lacks their URLs. */
 function warnOfMissing({ cluster, store, printNote }: LocalSession): void {
+  // `formed` is the record of the bootstrapped cluster.
   const missing = (store?.records.formed?.members ?? []).filter(
     (member) => !cluster.nodes.some(({ name, peer }) => name === member.name || peer.address === member.peer.address),
   )
@@ -100,24 +117,32 @@ function warnOfMissing({ cluster, store, printNote }: LocalSession): void {
     )
 }
 
+/**
+ * Chooses the client certificate, and returns the paths of its files: in `pki/`, or in `dir` on the client's machine.
+ * It returns no files if TLS is off, if only the URLs were requested, or if the program needs none.
+ */
 function filesFor(session: LocalSession, options: EndpointsOptions): ClientFiles & { dir?: string } {
   const { cluster } = session
   const { for: program } = options
-  const isAsked = program !== undefined || options.dir !== undefined || options.client !== undefined
+  const areFilesRequested = program !== undefined || options.dir !== undefined || options.client !== undefined
   const needsNone = program === 'dns' || (program === 'haproxy' && !checksClientPort(cluster))
-  if (cluster.tls.mode === 'off' || !isAsked || needsNone) return { files: {} }
+  if (cluster.tls.mode === 'off' || !areFilesRequested || needsNone) return { files: {} }
   const store = needStore(session)
-  // etcdctl has no directory: it uses the files in `pki/`.
-  const usual = options.dir ?? (program && clientPrograms[program].directory)
-  if (usual === undefined) return filesInPki(cluster, store, options.client)
-  const client = options.client ?? usualClient(candidates(store), program)
-  const dir = options.dir ?? cluster.deliveries?.find((each) => each.client === client)?.directory ?? usual
-  // Milvus does not start with TLS but without a certificate.
+  // With mutual TLS, HAProxy's health check needs a client certificate, which also gives access to the data. So use one
+  // only if the user has named it, or has issued one called `haproxy`.
+  const isKeyChosen = options.client !== undefined || candidates(store).includes('haproxy')
+  if (program === 'haproxy' && cluster.tls.mode === 'mutual' && !isKeyChosen) refuseCheckWithKey(cluster)
+  // Most programs have a usual directory for the files. etcdctl has none, and uses those in `pki/`.
+  const defaultDir = options.dir ?? (program && clientPrograms[program].directory)
+  if (defaultDir === undefined) return filesInPki(cluster, store, options.client)
+  const client = options.client ?? defaultClient(candidates(store), program)
+  const dir = options.dir ?? cluster.deliveries?.find((each) => each.client === client)?.directory ?? defaultDir
+  // With TLS, Milvus needs a client certificate even if the members ask for none.
   const tls = program === 'milvus' ? { ...cluster.tls, mode: 'mutual' as const } : cluster.tls
-  return { ...filesIn({ ...cluster, tls }, store, dir, client), dir }
+  return { ...exportedFilePaths({ ...cluster, tls }, store, dir, client), dir }
 }
 
-function usualClient(clients: readonly string[], program: Program | undefined): string | undefined {
+function defaultClient(clients: readonly string[], program: SupportedProgram | undefined): string | undefined {
   if (clients.length === 1) return clients[0]
   const isKubernetes = program === 'kube-apiserver' || program === 'kubeadm' || program === 'k3s'
   return clients.find((name) => name === program) ?? clients.find((name) => isKubernetes && name === 'apiserver')
@@ -130,7 +155,12 @@ interface ClientFiles {
 }
 
 /** Returns the paths of the files that `certs export` writes into `folder`, which may be on another machine. */
-export function filesIn({ tls }: Cluster, store: PkiStore, folder: string, requested: string | undefined): ClientFiles {
+export function exportedFilePaths(
+  { tls }: Cluster,
+  store: PkiStore,
+  folder: string,
+  requested: string | undefined,
+): ClientFiles {
   const dir = resolve(folder)
   const caFile = join(dir, 'ca.crt')
   if (tls.mode === 'server') return { files: { caFile } }
@@ -144,7 +174,7 @@ function filesInPki({ tls }: Cluster, store: PkiStore, requested: string | undef
   const caFile = trustedCa(store)
   if (tls.mode === 'server') return { files: { caFile } }
   const client = usableClient(store, requested) ?? adminName
-  const leaf = newestOf(store, client)
+  const leaf = newestClientLeaf(store, client)
   if (leaf === undefined)
     throw new DeployError({
       message: `${store.folder} has no client certificate for ${client} yet`,
@@ -154,6 +184,10 @@ function filesInPki({ tls }: Cluster, store: PkiStore, requested: string | undef
   return { client, files: { caFile, certFile, keyFile: certFile.replace(/\.crt$/, '.key') } }
 }
 
+/**
+ * Returns the path of the main CA, and throws if a rotation has two. A CA with `kinds` is no main CA: it signs only
+ * those kinds of certificates.
+ */
 function trustedCa({ trusted, authorities, folder }: PkiStore): string {
   const [only, ...others] = authorities.filter(
     ({ generation, kinds }) => trusted.includes(generation) && kinds === undefined,
@@ -169,19 +203,18 @@ function issueIt(client: string): string {
   return `issue it with: ${suggest`certs issue ${client}`}`
 }
 
+/** Returns the name unchanged, but throws if that client has no certificate or a revoked one. */
 function usableClient(store: PkiStore, name: string | undefined): string | undefined {
   if (name === undefined) return undefined
   const next = issueIt(name)
-  if (newestOf(store, name) === undefined) throw usageError(`no client certificate was issued for ${name}`, next)
+  if (newestClientLeaf(store, name) === undefined)
+    throw usageError(`no client certificate was issued for ${name}`, next)
   if (isClientRevoked(store, { name, kind: 'client' }))
     throw new DeployError({ message: `the client certificate of ${name} is revoked`, next })
   return name
 }
 
-/**
- * Lists the clients that may be chosen by default. Omits Prometheus, whose certificate `monitoring` issues
- * automatically.
- */
+/** Lists the clients that may be chosen by default. Omits Prometheus, whose certificate the user may not know of. */
 function candidates(store: PkiStore): string[] {
   return usableClients(store).filter((name) => name !== prometheusName)
 }

@@ -21,7 +21,7 @@ export function commonServerNames(cluster: Cluster, store: PkiStore | undefined)
 }
 
 /** Whether a certificate with these names is valid for `name`. */
-export function covers(names: readonly string[], name: string): boolean {
+export function namesCover(names: readonly string[], name: string): boolean {
   return names.includes(name) || (!isAddress(name) && names.includes(name.replace(/^[^.]+/, '*')))
 }
 

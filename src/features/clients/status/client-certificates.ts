@@ -3,7 +3,7 @@ import { usableClients } from '#desired/revoked-clients.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
 import { certificateAtClient } from '#pki/certificate-at-client.ts'
-import { daysLeft, isDueByHand, isLong } from '#pki/reissue.ts'
+import { daysLeft, isDueByHand, isLongLived } from '#pki/reissue.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
@@ -11,13 +11,14 @@ import { markedLine } from '#ui/marked-line.ts'
 import { expiryText } from '#ui/units.ts'
 
 /**
- * The certificate of a client without `deliver`. The client's machines are unknown, so this is the last certificate
- * that the user got from `pki/`.
+ * The certificate of a client whose files the user copies by hand (it has no `deliver` in the inventory). The client's
+ * machines are unknown, so this is the last certificate that the user got from `pki/`.
  */
 export interface ClientCertificateStatus {
   client: string
   notAfter: string
   daysLeft: number
+  /** It is time to replace the certificate. */
   due: boolean
   /** The command that gives the user the next certificate. */
   next: string
@@ -27,17 +28,23 @@ interface Json {
   clientCertificates?: ClientCertificateStatus[]
 }
 
+/** The part of `status` that warns before these certificates expire. */
 export const clientCertificatesSection: StatusSection<Json, ClientCertificateStatus[]> = {
   read: ({ cluster }, pki, observed) =>
-    Promise.resolve(clientCertificates(cluster, pki, new Date(), followsLifetime({ cluster, observed }))),
-  evaluate: (_, found = []) => ({ json: found.length === 0 ? {} : { clientCertificates: found } }),
+    Promise.resolve(clientCertificateStatuses(cluster, pki, new Date(), followsLifetime({ cluster, observed }))),
+  evaluate: (_, statuses = []) => ({ json: statuses.length === 0 ? {} : { clientCertificates: statuses } }),
   needsAttention: ({ clientCertificates: all = [] }) => all.some(({ due }) => due),
   lines: clientLines,
   expiries: ({ clientCertificates: all = [] }) =>
     all.map(({ client, notAfter }) => ({ host: 'its machines', use: `client ${client}`, notAfter })),
 }
 
-export function clientCertificates(
+/**
+ * Returns the status of each client whose files the user copies. A certificate is due in the last third of its life,
+ * but at most a year ahead. It is also due in its last 30 days, unless `byLifetime` says that short-lived certificates
+ * are normal in this cluster.
+ */
+export function clientCertificateStatuses(
   { tls, deliveries = [] }: Cluster,
   store: PkiStore | undefined,
   now: Date,
@@ -51,16 +58,18 @@ export function clientCertificates(
       if (leaf === undefined) return []
       const { certificate } = leaf
       const newest = store.leaf(client, 'client') ?? leaf
+      // `pki/` already has a newer certificate, which the user has not exported yet.
       const isRenewed = newest.serial !== leaf.serial
-      // A cluster with long certificates may be left alone for years, so a client must not keep a short one.
-      const lacksLong = isLong(newest.certificate) && !isLong(certificate)
+      // If the newest certificate is long-lived and the client still has a short one, it is due now: such a cluster may
+      // be left alone for years.
+      const awaitsLongLived = isLongLived(newest.certificate) && !isLongLived(certificate)
       const next = isRenewed ? suggest`certs export ${client} --format pem` : suggest`certs issue ${client}`
       return [
         {
           client,
           notAfter: certificate.notAfter.toISOString(),
           daysLeft: daysLeft(certificate, now),
-          due: lacksLong || isDueByHand(certificate, now, byLifetime),
+          due: awaitsLongLived || isDueByHand(certificate, now, byLifetime),
           next,
         },
       ]

@@ -4,12 +4,15 @@ import type { ObservedState } from '#observe/state.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
+import { removeControllerFiles } from './controller-files.ts'
 import { downProvider } from './provider.ts'
 
 interface Ending {
+  /** Further reasons to refuse, besides a host with another cluster ID. */
   moreProblems?: ((observed: ObservedState) => Problem[]) | undefined
-  /** A restore ends the members, and still needs their binaries and the secrets of features. */
+  /** Keeps the binaries and the secrets of features on the hosts, because the restore that follows needs them. */
   isRestoring?: boolean
+  /** These hosts keep their systemd unit and certificates, because the restored cluster can use them. */
   keepsUnitOn?: readonly string[]
 }
 
@@ -20,7 +23,13 @@ export async function endMembers(
   { moreProblems = () => [], isRestoring = false, keepsUnitOn = [] }: Ending = {},
 ): Promise<ObservedState> {
   const { default: playbook } = await import('../../../../playbooks/down.ts')
-  const stages = playbook({ purge: false }).stages.map((stage) => ({ ...stage, name: 'the old cluster is removed' }))
+  const stages = playbook({ purge: false }).stages.map((stage) => ({
+    ...stage,
+    name: 'the old cluster is removed',
+    // Without a restore, the hosts leave for good, so they also lose the shared copy of `pki/` and the timer of
+    // `maintain`.
+    steps: isRestoring ? stage.steps : [removeControllerFiles, ...stage.steps],
+  }))
   const provider = downProvider(session.cluster, {
     clusterId,
     keepsBinaries: isRestoring,
@@ -28,9 +37,10 @@ export async function endMembers(
     keepsUnitOn,
     ...(isRestoring && { ifLost }),
   })
-  const check = (now: ObservedState): Problem[] => [...checkClusterId(now, clusterId), ...moreProblems(now)]
+  const check = (current: ObservedState): Problem[] => [...checkClusterId(current, clusterId), ...moreProblems(current)]
+  // `certainToChange` takes the locks at once, instead of first reading the hosts to see whether there is work.
   const { observed } = await applyStages(session, { stages, provider: { ...provider, certainToChange: true }, check })
-  // The names differ by the second of each host's rename, which must not lengthen the log.
+  // Each host's directory is named after the second of its rename. Join them in one note to keep the log short.
   const kept = setAsideAt(session.cluster, observed).map(
     ({ hosts, folders }, index) =>
       `${hosts.join(', ')}: ${index === 0 ? 'the old data is kept ' : ''}in ${folders.join(' and ')}`,
@@ -39,6 +49,7 @@ export async function endMembers(
   return observed
 }
 
+/** The advice during a restore for a host that does not answer. */
 function ifLost(name: string): string[] {
   return [`if this host is dead or switched off, run the same command again with ${name} in --gone`]
 }

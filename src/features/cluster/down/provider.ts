@@ -12,52 +12,60 @@ interface Removal {
   without?: ReadonlySet<string>
   /** The ID that etcd gave this cluster, if known. */
   clusterId?: string | undefined
+  /** The binaries of etcd stay on the hosts, for a later restore. */
   keepsBinaries?: boolean
+  /** The secrets of features stay too, as the hosts may have the last copy. */
   keepsSecrets?: boolean
+  /** These hosts keep their systemd unit and certificates, for the cluster that a restore creates next. */
   keepsUnitOn?: readonly string[]
   /** The advice for a host that does not answer. */
   ifLost?: (name: string) => string[]
 }
 
 /**
- * Removes all members and their files, without a quorum check. Accepts an unfinished operation, because after a
+ * Returns the provider for removing all members and their files: the part of a run that reads the hosts, checks them,
+ * and gives the steps their desired state. Unlike other providers, it accepts an unfinished operation, because after a
  * permanent quorum loss only `down` can end it.
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId, ifLost = waysOfDown, ...kept }: Removal = {},
+  { without = new Set(), clusterId, ifLost = lostHostAdvice, ...filesToKeep }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
     probes: (host, when) => {
-      // A restore continues with the last reading, in which the member is stopped and the probe of etcd is quick.
-      const isLast = when === 'during changes' && kept.keepsUnitOn?.includes(host) === true
+      // A restore reuses the last reading of this run, so probe etcd too. That is quick, as the member is stopped.
+      const probesEtcd = when === 'during changes' && filesToKeep.keepsUnitOn?.includes(host) === true
       return cluster.nodes
         .filter(({ name }) => name === host)
-        .flatMap((node) => [hostProbe(cluster, node), ...(isLast ? [etcdProbe(cluster, node)] : [])])
+        .flatMap((node) => [hostProbe(cluster, node), ...(probesEtcd ? [etcdProbe(cluster, node)] : [])])
     },
     check(observed) {
       const unreachable = cluster.nodes.flatMap((node) => {
         const isLost = without.has(node.name)
-        const also = [
+        const furtherAdvice = [
           ...(isLost
             ? [`a restore without this host needs: ${suggest`snapshot restore FILE --gone ${node.name}`}`]
             : ifLost(node.name)),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
         const isAway = isLost || mayBeLost(cluster, node.name, observed)
-        const problems = unreachableProblems(node, observed, { forming: false, also: isAway ? also : [] })
+        // `forming` is true only while a cluster is being bootstrapped.
+        const problems = unreachableProblems(node, observed, { forming: false, also: isAway ? furtherAdvice : [] })
         return isLost ? problems.map((problem) => ({ ...problem, warning: true as const })) : problems
       })
-      const foreign = reachedHosts(observed).flatMap(([host, on]) => checkHostIsOurs(cluster, host, on, clusterId))
+      const foreign = reachedHosts(observed).flatMap(([host, hostState]) =>
+        checkHostIsOurs(cluster, host, hostState, clusterId),
+      )
       return [...unreachable, ...foreign]
     },
+    // `guard` is the quorum check before each change. A cluster that is being removed needs no quorum.
     guard: () => undefined,
-    prepare: () => Promise.resolve({ cluster, ...kept }),
+    prepare: () => Promise.resolve({ cluster, ...filesToKeep }),
   }
 }
 
-function waysOfDown(name: string): string[] {
+function lostHostAdvice(name: string): string[] {
   return [
     `if this host is lost permanently: ${suggest`down --without ${name}`}`,
     `or, to restore a snapshot without it: ${suggest`snapshot restore --replace FILE --gone ${name}`}`,

@@ -1,5 +1,5 @@
-# The formed marker is removed last, so that a rerun after an interruption still finds the cluster. `sums` is empty if the binaries must
-# stay.
+# The bootstrap marker is removed last, so that a rerun after an interruption still finds the cluster.
+# `sums` is empty if the binaries must stay.
 
 bin=$1 config=$2 admin=$3 state=$4 unit=$5 wrappers=$6 sums=$7 next=$8 old_config=$9; shift 9
 # shellcheck disable=SC2086 # One path a word

@@ -2,18 +2,18 @@ import { dirname } from 'node:path'
 
 import { combineErrors, exitCode, refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest, suggestFor } from '#base/suggest.ts'
-import { answersOf, type InitOptions, type Raw } from '#editing/answers.ts'
+import { askForInventory, type InitOptions, type Raw } from '#editing/answers.ts'
 import { createInventory, newInventoryPath } from '#editing/create.ts'
 import { offeredState, stateAdvice } from '#editing/offer-state.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { examineInventory, refusal } from '#inventory/resolve.ts'
-import { sourceText } from '#inventory/source/print.ts'
+import { examineInventory, inventoryRefusal } from '#inventory/resolve.ts'
+import { typeScriptText } from '#inventory/source/print.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { withDialog } from '#session/dialog.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { wordFailure } from '#session/print-error.ts'
 import { remarkLine } from '#ui/text.ts'
-import { addOwnDependency, addTypesOf, ownInstallation, type EditorHelp } from './editor-help.ts'
+import { addOwnDependency, addInstalledTypes, ownInstallation, type EditorHelp } from './editor-help.ts'
 import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
 
 /** Creates an inventory from flags and answers, after testing its hosts and reading it back. */
@@ -21,47 +21,55 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
   return toExitCode(options, () =>
     withDialog(options, async ({ ask, reveal, signal }) => {
       const file = await newInventoryPath(options.inventory)
+      // Commands in later advice must name this inventory file.
       suggestFor(options.inventory)
       const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
-      const isAttended = process.stdin.isTTY && process.stderr.isTTY
-      const examined = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
-      const answered = await answersOf(options, {
+      const hasTerminal = process.stdin.isTTY && process.stderr.isTTY
+      const examine = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
+      const answered = await askForInventory(options, {
         file,
-        ask: isAttended ? ask : undefined,
-        problemsOf: (some) => {
-          const found = examined(some)
-          return found.kind === 'wrong' ? found.problems : []
+        ask: hasTerminal ? ask : undefined,
+        problemsOf: (answersSoFar) => {
+          const partialExamination = examine(answersSoFar)
+          return partialExamination.kind === 'wrong' ? partialExamination.problems : []
         },
         print,
       })
-      const stateKey = await offeredState(options, isAttended ? ask : undefined, print)
-      const raw = { ...answered, ...stateKey }
-      const found = examined(raw)
-      if (found.kind === 'wrong') throw refusal(file, found.problems, () => undefined)
-      const { cluster } = found
+      // Offer to keep an encrypted copy of `pki/` on the hosts, for other administrators. If the user accepts, the
+      // inventory gets the key `state`.
+      const stateSetting = await offeredState(options, hasTerminal ? ask : undefined, print)
+      const raw = { ...answered, ...stateSetting }
+      const examination = examine(raw)
+      if (examination.kind === 'wrong') throw inventoryRefusal(file, examination.problems, () => undefined)
+      const { cluster } = examination
       for (const warning of cluster.warnings) print(`! ${warning}`)
       for (const { error } of releaseProblems(cluster.version)) [`! ${error.message}`, ...error.next].forEach(print)
       const trying = { options, ask, reveal, signal, print }
-      const hosts = options.try === false ? undefined : await testHosts(cluster, trying, isAttended)
+      const hosts = options.try === false ? undefined : await testHosts(cluster, trying, hasTerminal)
       await createInventory(file, inventoryText(raw), cluster)
-      const home = ownInstallation()
+      // Let the user's editor find the types of the inventory: in the directory of the installed etcd-deploy, or else
+      // through a dependency in package.json.
+      const installationDir = ownInstallation()
       const folder = dirname(file)
-      const help = home === undefined ? await addOwnDependency(folder, version) : await addTypesOf(home, folder)
-      if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, help))}\n`)
-      else for (const line of outcome(file, help).toSpliced(-1, 0, stateAdvice(stateKey))) print(line)
+      const editorHelp =
+        installationDir === undefined
+          ? await addOwnDependency(folder, version)
+          : await addInstalledTypes(installationDir, folder)
+      if (options.json === true) process.stdout.write(`${JSON.stringify(initJson(cluster, hosts, editorHelp))}\n`)
+      else for (const line of resultLines(file, editorHelp).toSpliced(-1, 0, stateAdvice(stateSetting))) print(line)
       return exitCode.done
     }),
   )
 }
 
 /** Tests the hosts. If one is not ready, writes nothing unless the user confirms it. */
-async function testHosts(cluster: Cluster, trying: Trying, isAttended: boolean): Promise<TriedHost[]> {
+async function testHosts(cluster: Cluster, trying: Trying, hasTerminal: boolean): Promise<TriedHost[]> {
   const { ready, problems } = await tryHosts(cluster, trying)
   for (const { host, where, architecture, systemd } of ready)
     trying.print(`✔ ${host} (${where}): root access, ${architecture}, systemd ${systemd}`)
   if (problems.length === 0) return ready
   const failure = combineErrors(problems, `${problems.length} of ${cluster.nodes.length} hosts are not ready`)
-  if (!isAttended) {
+  if (!hasTerminal) {
     trying.print('no inventory was written; to write it without these checks, add --no-try')
     throw failure
   }
@@ -75,14 +83,14 @@ function inventoryText(raw: Raw): string {
 
 // \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
 // etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.
-export default defineInventory(${sourceText(raw)})
+export default defineInventory(${typeScriptText(raw)})
 `
 }
 
-function outcome(file: string, { kind, file: helping, advice }: EditorHelp): string[] {
+function resultLines(file: string, { kind, file: editorFile, advice }: EditorHelp): string[] {
   return [
     `✔ ${file}: written`,
-    ...(kind === 'written' ? [`✔ ${helping}: written`] : []),
+    ...(kind === 'written' ? [`✔ ${editorFile}: written`] : []),
     ...(advice === undefined ? [] : [`for code completion in your editor, ${advice}`]),
     `next: ${suggest`plan`}, then ${suggest`up`}`,
   ]

@@ -16,13 +16,14 @@ export interface EditorHelp {
 }
 
 /**
- * For an installation by npm: a package.json to which the user adds etcd-deploy. No registry has the package, so a
- * dependency on its version could not be installed, or would install the package of a stranger.
+ * If npm has installed this program, editors find its types through a package.json. Writes one, and advises the user to
+ * add etcd-deploy to it. The file cannot list that dependency itself: no registry has the package, so the installation
+ * would fail or fetch a stranger's package.
  */
 export function addOwnDependency(folder: string, version: string): Promise<EditorHelp> {
-  const install = `npm install --save-dev PATH/etcd-deploy-${version}.tgz, the file from which you installed etcd-deploy; ${ignored}`
+  const install = `npm install --save-dev PATH/etcd-deploy-${version}.tgz, the file from which you installed etcd-deploy; ${gitignoreAdvice}`
   return addFile(folder, 'package.json', {
-    leads: dependsOnUs,
+    providesTypes: dependsOnUs,
     lacking: (file) => `run in ${dirname(file)}: ${install}`,
     content: { private: true, type: 'module' },
     advice: `run beside the inventory: ${install}`,
@@ -30,10 +31,11 @@ export function addOwnDependency(folder: string, version: string): Promise<Edito
 }
 
 interface EditorFile {
-  /** Whether this text leads editors to the types already. */
-  leads(text: string): boolean
+  /** Whether an existing file with this text already lets editors find the types. */
+  providesTypes(text: string): boolean
   /** Describes what an existing file lacks. */
   lacking(file: string): string
+  /** The JSON of a new file. `advice` has the steps that are left after writing it. */
   content: unknown
   advice?: string
 }
@@ -42,21 +44,21 @@ interface EditorFile {
 async function addFile(
   folder: string,
   name: string,
-  { leads, lacking, content, advice }: EditorFile,
+  { providesTypes, lacking, content, advice }: EditorFile,
 ): Promise<EditorHelp> {
-  const found = placesAbove(folder, name)
-  for (const file of found) if (leads(await readFile(file, 'utf8'))) return { kind: 'there', file }
-  const [nearest] = found
+  const existingFiles = findUpwards(folder, name)
+  for (const file of existingFiles) if (providesTypes(await readFile(file, 'utf8'))) return { kind: 'there', file }
+  const [nearest] = existingFiles
   if (nearest !== undefined) return { kind: 'lacking', file: nearest, advice: lacking(nearest) }
   const file = join(folder, name)
-  createFile({ path: file, content: `${JSON.stringify(content, undefined, 2)}\n`, mode: 0o666 })
+  createFile({ path: file, content: `${JSON.stringify(content, undefined, 2)}\n`, publicMode: 0o666 })
   return { kind: 'written', file, ...(advice !== undefined && { advice }) }
 }
 
-const ignored = 'if you use git, add node_modules/ to .gitignore (pki/ and .etcd-deploy/ contain their own)'
+const gitignoreAdvice = 'if you use git, add node_modules/ to .gitignore (pki/ and .etcd-deploy/ contain their own)'
 
 /** Finds this file in the directory and, within a git repository, in its parents. */
-function placesAbove(folder: string, name: string): string[] {
+function findUpwards(folder: string, name: string): string[] {
   const folders = withParents(folder)
   const root = folders.findIndex((each) => existsSync(join(each, '.git')))
   return folders
@@ -69,30 +71,31 @@ function withParents(folder: string): string[] {
   return dirname(folder) === folder ? [folder] : [folder, ...withParents(dirname(folder))]
 }
 
-/** Returns false if the file is no valid JSON. */
+/** Whether this package.json is etcd-deploy's own or depends on it. Invalid JSON counts as no. */
 function dependsOnUs(text: string): boolean {
   try {
     const { name, dependencies, devDependencies } = JSON.parse(text) as Record<string, unknown>
-    return name === 'etcd-deploy' || [dependencies, devDependencies].some(has)
+    return name === 'etcd-deploy' || [dependencies, devDependencies].some(listsEtcdDeploy)
   } catch {
     return false
   }
 }
 
-function has(dependencies: unknown): boolean {
+function listsEtcdDeploy(dependencies: unknown): boolean {
   return typeof dependencies === 'object' && dependencies !== null && 'etcd-deploy' in dependencies
 }
 
 /** Returns the directory of an installation with its own Node.js, or undefined if npm has installed this program. */
 export function ownInstallation(node = process.execPath): string | undefined {
+  // Such an installation has its Node.js three levels below its own directory.
   const home = dirname(dirname(dirname(node)))
   return existsSync(join(home, typesFile)) ? home : undefined
 }
 
 const typesFile = 'dist/src/index.d.ts'
 
-/** For such an installation: a tsconfig.json with the path of the types. */
-export function addTypesOf(home: string, folder: string): Promise<EditorHelp> {
+/** Writes a tsconfig.json with the path of the types, for an installation that has its own Node.js. */
+export function addInstalledTypes(home: string, folder: string): Promise<EditorHelp> {
   const paths = { 'etcd-deploy': [join(home, typesFile)] }
   const compilerOptions = {
     target: 'es2024',
@@ -105,7 +108,7 @@ export function addTypesOf(home: string, folder: string): Promise<EditorHelp> {
     types: ['node'],
   }
   return addFile(folder, 'tsconfig.json', {
-    leads: (text) => text.includes('"etcd-deploy"'),
+    providesTypes: (text) => text.includes('"etcd-deploy"'),
     lacking: (file) => `add "paths": ${JSON.stringify(paths)} to the compilerOptions in ${file}`,
     content: { compilerOptions },
   })

@@ -3,9 +3,9 @@ import { explain } from '#inventory/explain/cluster.ts'
 import { openInventory } from '#inventory/load.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { remarkLine } from '#ui/text.ts'
-import { inventoryJson, inventoryText } from './text.ts'
+import { inventoryJson, resolvedInventoryText } from './text.ts'
 
 /** Prints the effective inventory, without connecting to hosts or reading secrets. */
 export function inventory(options: CommonOptions): Promise<ExitCode> {
@@ -17,9 +17,11 @@ export function inventory(options: CommonOptions): Promise<ExitCode> {
       stdout.write(`${JSON.stringify(inventoryJson(cluster, all))}\n`)
       return exitCode.done
     }
-    const colors = await colorsOf('stdout')
+    const colors = await loadColorsFor('stdout')
     const nodes = cluster.nodes.map(({ name }) => name)
-    stdout.write(`${inventoryText({ ...cluster, nodes }, all, { colors, columns: stdout.columns ?? Infinity })}\n`)
+    stdout.write(
+      `${resolvedInventoryText({ ...cluster, nodes }, all, { colors, columns: stdout.columns ?? Infinity })}\n`,
+    )
     for (const warning of cluster.warnings) stderr.write(`! ${remarkLine(warning)}\n`)
     return exitCode.done
   })

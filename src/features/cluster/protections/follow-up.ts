@@ -19,7 +19,9 @@ export const protections: FollowUp = {
   },
 }
 
-/** All members must be compared first, so a run with `--on` only warns. */
+/**
+ * The protections to turn on in this run. That needs a comparison of all members' data, so with `--on` it only warns.
+ */
 function toTurnOn({ cluster, on, emit }: Session, observed: ObservedState): Protection[] {
   const pending = pendingProtections(cluster, observed)
   if (on === undefined || pending.length === 0) return pending

@@ -2,7 +2,9 @@ import { isOn, protectionsIn, withProtections } from '#etcd/settings/protections
 import type { Cluster } from '#inventory/model.ts'
 import type { StatusSection } from '#session/status-section.ts'
 
-/** Keeps the protections visible that the inventory turns off. That is the user's choice, so the exit code stays 0. */
+/**
+ * Lists in `status` the protections that the inventory turns off. That is the user's choice, so the exit code stays 0.
+ */
 export const turnedOffSection: StatusSection<{ turnedOff?: string[] }> = {
   evaluate({ cluster }) {
     const turnedOff = turnedOffIn(cluster)

@@ -1,5 +1,3 @@
-import { join } from 'node:path'
-
 import { DeployError, exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Wave } from '#engine/plan.ts'
@@ -7,26 +5,29 @@ import { refuse } from '#engine/refuse.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { checkAtStart, compaction, protectionsText, type Protection } from '#etcd/settings/protections.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { turnOf } from '#observe/members.ts'
+import { stopOrderOf } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { confirmQuorumImpact } from '#session/confirm.ts'
-import { snapshotName } from '#session/operation/snapshot-before.ts'
+import { saveOnController } from '#session/operation/snapshot-before.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { checkSameData } from '#session/stages/same-data.ts'
-import { takeSnapshot } from '#snapshots/take.ts'
 import { configuration } from '#steps/configuration.ts'
 import { stage } from '#steps/playbook.ts'
 import { rollingRestart } from '#steps/rolling-restart.ts'
 
+/**
+ * Protections are settings of etcd that guard its data, such as compaction and corruption checks. This compares the
+ * members' data, saves a snapshot, then applies the `pending` ones, with a rolling restart if needed.
+ */
 export async function turnOnProtections(
   session: Session,
   options: ChangeOptions,
   observed: ObservedState,
   pending: readonly Protection[],
 ): Promise<void> {
-  const { cluster, emit, state } = session
+  const { cluster, emit } = session
   if (needsDowntime(cluster, pending) && options.allowDowntime !== true)
     throw new DeployError({
       code: 'protections-pending',
@@ -39,18 +40,17 @@ export async function turnOnProtections(
   const names = needsRestart(pending) ? cluster.nodes.map(({ name }) => name) : []
   await confirmQuorumImpact(session, options, { names, why: 'to turn on protections' }, observed)
 
-  // With the check at start, a member that differs from the others would not start again.
+  // Once etcd checks for corruption at its start, a member whose data differs cannot start, so compare them first.
   refuse(session, await checkSameData(session, observed))
 
-  // The first compaction deletes the history that `keys restore` could use.
-  const path = join(state.snapshotFolder(), snapshotName(cluster))
-  const { file } = await takeSnapshot(session, path, { resumes: true, observed })
-  emit({ type: 'note', message: `snapshot saved: ${file}` })
+  // Save a snapshot, because the first compaction deletes the history that `keys restore` could use.
+  await saveOnController(session, observed)
 
   const stages = [stage("the members have etcd's protections", [configuration, rollingRestart])]
-  await runStages(session, stages, options, { turnsOnProtections: true, isCertain: true })
+  await runStages(session, stages, options, { turnsOnProtections: true, locksAtOnce: true })
 }
 
+/** The changes that `plan` shows for this. They are never applied, so they have no script. */
 export function planProtections(
   cluster: Cluster,
   observed: ObservedState,
@@ -63,13 +63,14 @@ export function planProtections(
     ...(needsDowntime(cluster, pending) ? [`it needs --allow-downtime, as ${downtimeText}`] : []),
   ].join('; ')
   const changes = reachedHosts(observed)
-    .toSorted(([, a], [, b]) => turnOf(a) - turnOf(b))
+    .toSorted(([, a], [, b]) => stopOrderOf(a) - stopOrderOf(b))
     .map(([host]) => ({ host, why, script: { text: '' }, timeoutMs: 0, predict: (state: unknown) => state }))
   return needsRestart(pending)
     ? changes.map((change) => [{ ...change, what: 'restart the member', takesDown: change.host }])
     : [changes.map((change) => ({ ...change, what: 'write the settings' }))]
 }
 
+/** The corruption check at start does nothing for a running member, so it alone is no reason for a restart. */
 function needsRestart(pending: readonly Protection[]): boolean {
   return pending.some((protection) => protection !== checkAtStart)
 }

@@ -13,22 +13,28 @@ import { applyStages, providerFor } from '#session/stages/apply.ts'
 import { askingBeforeDowntime } from '#session/stages/ask-before-downtime.ts'
 import { askingBeforeOlderFiles } from '#session/stages/ask-before-older-files.ts'
 import { openProvider, type ClusterProvider } from '#session/stages/etcd-provider.ts'
+import { revokeUnusedKeys } from '#session/stages/revoke-unused-keys.ts'
+import { keepingLocks } from '#session/with-locks.ts'
 import type { Playbook } from '#steps/playbook.ts'
 import { answerPlan, planWaves } from '../plan-waves.ts'
 import { providerOfHosts } from './provider-of-hosts.ts'
-import { playbookProblems, isRecord } from './validate-playbook.ts'
+import { playbookProblems } from './validate-playbook.ts'
 import { checkedStage } from './validate-step.ts'
 
 export interface RunPlaybookOptions extends ChangeOptions {
   dryRun?: true
 }
 
-/** Runs a playbook of the user with the same engine, lock and quorum check as every command. */
+/**
+ * Runs a user's playbook, a list of stages of changes, with the same engine, lock and quorum check as every command.
+ * The engine needs a provider, which reads the hosts and supplies the desired state. For a playbook with `about:
+ * 'hosts'`, that state has no certificates or settings of members.
+ */
 export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const playbook = await loadPlaybook(path)
     return withSession({ command: `run ${playbook.name}` }, options, async (session) => {
-      const { provider, toBeMade } = await providerOf(session, playbook)
+      const { provider, toBeMade } = await playbookProvider(session, playbook)
       const { stages } = playbook
       const check = (observed: ObservedState): Problem[] => playbook.check?.(session.cluster, observed) ?? []
       if (options.dryRun === true) {
@@ -36,24 +42,34 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
         await answerPlan(session, options, { inPki: await toBeMade(observed), waves })
         return exitCode.done
       }
+      // Administrators may share `pki/` and the inventory (`sharing`). As the playbook may install certificates, check
+      // that the shared state can be stored, and ask before undoing another administrator's inventory.
       if (playbook.about !== 'hosts') await session.sharing?.beforeApplying('certificates')
-      const asking = askingBeforeDowntime(provider, stages, session, options)
-      await applyStages(session, { stages, provider: asking, check }, options)
+      const askingProvider = askingBeforeDowntime(provider, stages, session, options)
+      await keepingLocks(session, async () => {
+        const { observed } = await applyStages(session, { stages, provider: askingProvider, check }, options)
+        // Revoke the certificates that the run has replaced, unless `--on` has limited it to some hosts.
+        if (playbook.about !== 'hosts' && session.on === undefined) await revokeUnusedKeys(session, observed)
+      })
       return exitCode.done
     })
   })
 }
 
-/** `toBeMade` lists the changes in `pki/`. */
-async function providerOf(
+/**
+ * Returns the provider that the playbook needs. For `--dry-run`, `toBeMade` lists what a run would change in `pki/`.
+ */
+async function playbookProvider(
   session: Session,
   playbook: Playbook,
 ): Promise<{ provider: ClusterProvider; toBeMade(observed: ObservedState): Promise<readonly string[]> }> {
   if (playbook.about === 'hosts')
     return { provider: await providerOfHosts(session), toBeMade: () => Promise.resolve([]) }
-  const etcd = await openProvider(session, { narrowable: 'up', mayLackUnits: true })
-  const provider = askingBeforeOlderFiles(etcd, playbook.stages, session)
-  return { provider, toBeMade: (observed) => etcd.toBeMade(observed) }
+  // `commandWithOn`: if a host is unreachable, the refusal suggests `up --on` for the others. `mayLackUnits`: only warn if
+  // a systemd unit that etcd's service requires is missing, as the playbook may install it.
+  const etcdProvider = await openProvider(session, { commandWithOn: 'up', mayLackUnits: true })
+  const provider = askingBeforeOlderFiles(etcdProvider, playbook.stages, session)
+  return { provider, toBeMade: (observed) => etcdProvider.toBeMade(observed) }
 }
 
 /** Loads a playbook of the user in the same way as an inventory, and reports all its problems before any connection. */
@@ -64,7 +80,7 @@ async function loadPlaybook(path: string): Promise<Playbook> {
     const next = `export default definePlaybook({ … })${named.length > 0 ? ` (it exports ${named.join(', ')})` : ''}`
     throw usageError(`${file} has no default export`, next)
   }
-  const exported = withCurrentFields(module['default'])
+  const exported = module['default']
   const problems = playbookProblems(exported)
   if (problems.length > 0) {
     const next = `see ${manual('docs/playbooks.md')}`
@@ -77,38 +93,13 @@ async function loadPlaybook(path: string): Promise<Playbook> {
 
 async function fileAt(path: string): Promise<string> {
   const file = resolve(path)
-  const found = await stat(file).catch(() => undefined)
+  const stats = await stat(file).catch(() => undefined)
   const why =
-    found === undefined
+    stats === undefined
       ? `${file} does not exist`
-      : !found.isFile() || !/\.m?[jt]s$/.test(file)
+      : !stats.isFile() || !/\.m?[jt]s$/.test(file)
         ? `${file} is no TypeScript or JavaScript file, so it cannot be a playbook`
         : undefined
   if (why !== undefined) throw usageError(why)
   return file
-}
-
-type CurrentNames = Partial<Record<string, string>>
-
-/** Fields of earlier releases, with their current names. */
-const stageFields: CurrentNames = { want: 'desired' }
-const stepFields: CurrentNames = { look: 'probe', alone: 'barrier', onlyIn: 'reservedFor' }
-
-/** Renames the old fields of an exported playbook. Malformed values are left for `playbookProblems` to report. */
-export function withCurrentFields(exported: unknown): unknown {
-  return mapList(exported, 'stages', (stage) =>
-    mapList(renamed(stage, stageFields), 'steps', (step) => renamed(step, stepFields)),
-  )
-}
-
-function mapList(owner: unknown, key: string, change: (one: unknown) => unknown): unknown {
-  if (!isRecord(owner) || !Array.isArray(owner[key])) return owner
-  const list: unknown[] = owner[key]
-  const changed = list.map(change)
-  return changed.every((one, index) => one === list[index]) ? owner : { ...owner, [key]: changed }
-}
-
-function renamed(owner: unknown, currentNames: CurrentNames): unknown {
-  if (!isRecord(owner) || !Object.keys(owner).some((field) => field in currentNames)) return owner
-  return Object.fromEntries(Object.entries(owner).map(([field, value]) => [currentNames[field] ?? field, value]))
 }

@@ -1,19 +1,20 @@
 import { readStoredLists, withStoredLists, type StoredLists } from '#observe/data/stored-member-list.ts'
-import { withOneSide } from '#observe/sides.ts'
+import { withOnePartition } from '#observe/partitions.ts'
 import { reached } from '#observe/state.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
-import { checkOneCluster } from '#preflight/members/sides.ts'
+import { checkOneCluster } from '#preflight/members/one-cluster.ts'
 import type { Session } from '#session/session.ts'
 import type { ClusterProvider } from '#session/stages/etcd-provider.ts'
 import { hostsProvider } from '#session/stages/hosts-provider.ts'
 
 /**
- * The provider for a playbook with `about: 'hosts'`. A change with `takesDown` usually starts its member again, so it
- * gets the checks of the member's data that a provider for etcd makes when it prepares.
+ * The provider for a playbook with `about: 'hosts'`. A change with `takesDown` usually starts its member again, so the
+ * member's data is checked before it, as in a playbook about etcd.
  */
 export async function providerOfHosts({ cluster, state }: Session): Promise<ClusterProvider> {
   const hosts = hostsProvider(cluster, await state.record.read())
-  // The public API gives every step a whole desired state. Without members, no step can bootstrap a cluster from it.
+  // The public API promises every step a complete desired state. This one has no members, so that no step can bootstrap
+  // a cluster from it.
   const desired = { cluster, formation: { kind: 'bootstrap', token: '' } as const, members: new Map() }
   let lists: StoredLists = new Map()
   return {
@@ -22,7 +23,7 @@ export async function providerOfHosts({ cluster, state }: Session): Promise<Clus
     readMore: async (readings, context) => {
       lists = await readStoredLists({ ...context, cluster }, hosts.observedFrom(readings))
     },
-    observedFrom: (readings) => withOneSide(withStoredLists(hosts.observedFrom(readings), lists)),
+    observedFrom: (readings) => withOnePartition(withStoredLists(hosts.observedFrom(readings), lists)),
     guard: (change, wanted, observed) => {
       const { takesDown = '' } = change
       const isStopped = reached(observed, takesDown)?.process === undefined

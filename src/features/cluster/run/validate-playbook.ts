@@ -1,6 +1,10 @@
 import { nearest } from '#base/nearest.ts'
 
-/** Lists the problems of an exported playbook, each with its path, such as `stages[0].steps[1].next: …`. */
+/**
+ * Checks the shape of what a user's playbook file exports, as Node runs it without a type check. A playbook has stages,
+ * a stage has steps, and a step may have a probe: a script that reads something on the hosts. Each problem begins with
+ * its path, such as `stages[0].steps[1].next: …`.
+ */
 export function playbookProblems(exported: unknown): string[] {
   if (typeof exported === 'function')
     return ['is a function: export its result, as in `export default myPlaybook({ … })`']
@@ -28,6 +32,7 @@ function stageProblems(at: string, stage: Record<string, unknown>): string[] {
   ]
 }
 
+/** The keys of a stage that only etcd-deploy's own playbooks may use, each with its message. */
 const reservedKeys: Partial<Record<string, string>> = {
   pause: 'only built-in operations can pause; write two playbooks instead',
   begun: 'is reserved for built-in operations that pause',
@@ -64,12 +69,12 @@ function probeProblems(at: string, probe: unknown): string[] {
 function duplicateProbes(stages: unknown): string[] {
   const lists = Array.isArray(stages) ? stages.filter(isRecord).map(({ steps }) => steps) : []
   const steps = lists.flatMap((list) => (Array.isArray(list) ? list.filter(isRecord) : []))
-  const texts = new Map<unknown, string>()
+  const scriptsByName = new Map<unknown, string>()
   return steps.flatMap(({ probe }) => {
     if (!isRecord(probe)) return []
     const text = JSON.stringify(probe['script'])
-    const other = texts.get(probe['name'])
-    texts.set(probe['name'], text)
+    const other = scriptsByName.get(probe['name'])
+    scriptsByName.set(probe['name'], text)
     return other === undefined || other === text ? [] : [`two different probes have the name ${String(probe['name'])}`]
   })
 }
@@ -101,7 +106,7 @@ function unknownKeys(
   })
 }
 
-export function isRecord(value: unknown): value is Record<string, unknown> {
+function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 

@@ -2,9 +2,8 @@ import { DeployErrors, usageError, DeployError } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import type { EtcdChange, EtcdStep, EtcdStage } from '#desired/state.ts'
 import { nextWave } from '#engine/plan.ts'
-import { configuration } from '#steps/configuration.ts'
-import { rollingRestart } from '#steps/rolling-restart.ts'
 
+/** Wraps a stage of a user's playbook, so that a step that throws or returns a malformed change gives a clear error. */
 export function checkedStage(stage: EtcdStage): EtcdStage {
   const steps = stage.steps.map(checkedStep)
   return {
@@ -18,25 +17,17 @@ export function checkedStage(stage: EtcdStage): EtcdStage {
   }
 }
 
-/**
- * Playbooks for 1.0.0 declare no `inputs`. A step that wraps one of these under its name must still ask before it
- * replaces the files of a newer etcd-deploy. Binaries and secrets need no such rule: `run` always provides them.
- */
-const writingSettings = [configuration, rollingRestart]
-
 function checkedStep(step: EtcdStep): EtcdStep {
-  const inputs = writingSettings.find(({ name }) => name === step.name)?.inputs
   return {
-    ...(inputs && { inputs }),
     ...step,
     next: (desired, observed) => {
       const returned: unknown = withSource(`step ${step.name}: next`, () => step.next(desired, observed))
       if (!Array.isArray(returned))
-        throw wrong(step, `next returns ${kindOf(returned)}, but must return a list of changes`)
+        throw stepError(step, `next returns ${kindOf(returned)}, but must return a list of changes`)
       const names = desired.cluster.nodes.map(({ name }) => name)
       for (const change of returned as unknown[]) {
         const problem = changeProblem(change, names)
-        if (problem !== undefined) throw wrong(step, problem)
+        if (problem !== undefined) throw stepError(step, problem)
       }
       return returned as EtcdChange[]
     },
@@ -84,7 +75,7 @@ function isListOfTexts(value: unknown): boolean {
   return value === undefined || (Array.isArray(value) && value.every((each) => typeof each === 'string'))
 }
 
-function wrong({ name }: EtcdStep, message: string): DeployError {
+function stepError({ name }: EtcdStep, message: string): DeployError {
   const next = `see ${manual('docs/playbooks.md')}`
   return usageError(`step ${name}: ${message}`, next)
 }

@@ -29,10 +29,10 @@ import { memoryPressure } from './host/memory.ts'
 import { outOfMemory } from './host/out-of-memory.ts'
 import { hostPaused } from './host/paused.ts'
 import { memberStopped } from './host/stopped.ts'
-import { networkCut } from './network/cut.ts'
 import { followerBehind } from './network/follower-behind.ts'
 import { packetLoss } from './network/loss.ts'
 import { otherCluster } from './network/other-cluster.ts'
+import { networkPartition } from './network/partition.ts'
 import { peerPortBlocked } from './network/peer-port-blocked.ts'
 import { peerRejected } from './network/peer-rejected.ts'
 import { portBlocked } from './network/port-blocked.ts'
@@ -61,7 +61,7 @@ export const causes: readonly Cause[] = [
   packetLoss,
   hostPaused,
   diskStall,
-  networkCut,
+  networkPartition,
   followerBehind,
   networkSlow,
   readFlood,

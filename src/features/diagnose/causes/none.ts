@@ -1,13 +1,13 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../cause.ts'
 import { hidesStreamedReads } from '../examined.ts'
-import { hostsOf } from '../facts.ts'
+import { hostsOfSigns } from '../facts.ts'
 import { during } from '../spans.ts'
 import { harmIn } from '../symptoms/harm.ts'
 import { frequentBursts, unusualWarnings, warningLines, warningText } from '../symptoms/warnings.ts'
 import { logsCommand } from '../wording.ts'
 
-/** Every incident is a suspect of this kind, which any other cause replaces. */
+/** The fallback: reports every incident, and is dropped for each incident that another cause explains. */
 export const noCause: Cause = {
   finding: 'no-cause-found',
   find(facts) {
@@ -31,14 +31,17 @@ export const noCause: Cause = {
   ],
 }
 
-/** Any other finding at the same time replaces this one. */
+/**
+ * Reports frequent warnings that no rule knows, with one finding for each message (`subject`). Any other finding at the
+ * same time replaces this one. `isLatent` says that the warnings do not count as the cause of an incident.
+ */
 export const unexplainedWarning: Cause = {
   finding: 'unexplained-warning',
   isLatent: true,
   find: (facts) =>
     frequentBursts(facts).map((span) => ({
       span,
-      hosts: hostsOf(span.items),
+      hosts: hostsOfSigns(span.items),
       certainty: 'possible',
       subject: span.items[0]?.message,
       message: `etcd logged ${warningText(span.items[0] ?? {})}, and no rule explains it`,

@@ -3,7 +3,7 @@ export function consoleAsJson(line: string): string {
   const [, ts, level, msg, fields] = columns.exec(line) ?? []
   if (msg === undefined) return line
   const start = JSON.stringify({ level, ts, msg })
-  // The host cuts long lines, so the fields cannot be parsed. This removes the spaces outside their strings.
+  // The host truncates long lines, so the fields cannot be parsed as JSON. Remove the spaces outside their strings.
   return fields === undefined ? start : `${start.slice(0, -1)},${fields.replaceAll(/("(?:[^"\\]|\\.)*"?)| /g, '$1')}`
 }
 

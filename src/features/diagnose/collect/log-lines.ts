@@ -9,36 +9,42 @@ import { prefixOf } from './prefix.ts'
 import { fixedMessage, knownError, levelOf } from './warning-text.ts'
 
 type Parsed = Omit<LogEvent, 'atMs' | 'count'>
+/** Reads a field of the log line by its name. */
 type Field = (name: string) => string | undefined
 
 /**
- * Parses a line of the journal, of a Pod's log or of etcd's own file. Its `peer` is still the ID of a member.
- * `isWarning` comes from the journal, as etcd 3.4 leaves the level out of the lines that it sends there.
+ * Turns one line of etcd's log into the events that `diagnose` analyses. The line comes from the journal, a Pod's log
+ * or etcd's own file. An event's `peer` is a member ID here, not yet a node's name. `isWarning` is the journal's
+ * verdict on the line, as etcd 3.4 leaves the level out of the lines that it sends there.
  */
 export function eventsInLine(line: string, isWarning = false): LogEvent[] {
+  // The head is what journalctl or the container runtime puts before etcd's own text.
   const [head = '', stamp] = /^(\d{4}-\S+T\S+) (?:std(?:err|out) [FP]|\S+ \S+:) /.exec(line) ?? []
   const body = consoleAsJson(line.slice(head.length))
   const isJson = body.startsWith('{"level"')
-  const ofJson: Field = (name) => (isJson ? jsonField(body, name) : undefined)
+  const fromJson: Field = (name) => (isJson ? jsonField(body, name) : undefined)
   // A stalled disk also delays the journal, so etcd's own time is the better one.
-  const atMs = Date.parse(ofJson('ts') ?? '') || Date.parse(stamp ?? '')
+  const atMs = Date.parse(fromJson('ts') ?? '') || Date.parse(stamp ?? '')
   if (Number.isNaN(atMs)) return []
-  const message = ofJson('msg') ?? body.replace(plainHead, '')
-  const error = isJson ? (ofJson('error') ?? '') : message
-  const level = levelOf(ofJson('level'), body) ?? (isWarning ? 'warn' : undefined)
-  const [known, ...further] = rejection(line, message, error) ?? parse(message, error, ofJson, body)
-  const first = known ?? { kind: level === undefined ? 'other' : 'warning' }
-  // The effects already count slow requests, and their errors may quote the client.
-  const isCounted = level !== undefined && !['slow-request', 'slow-answer'].includes(first.kind)
-  const warning = isCounted && { level, message: fixedMessage(message, isJson), error: knownError(error) }
+  const message = fromJson('msg') ?? body.replace(plainHead, '')
+  const error = isJson ? (fromJson('error') ?? '') : message
+  const level = levelOf(fromJson('level'), body) ?? (isWarning ? 'warn' : undefined)
+  const [recognized, ...further] = rejection(line, message, error) ?? parse(message, error, fromJson, body)
+  const first = recognized ?? { kind: level === undefined ? 'other' : 'warning' }
+  // Do not list slow requests among the warnings: the report counts them separately, and their errors may quote a
+  // client's data.
+  const isListedAsWarning = level !== undefined && !['slow-request', 'slow-answer'].includes(first.kind)
+  const warning = isListedAsWarning && { level, message: fixedMessage(message, isJson), error: knownError(error) }
   return [{ ...first, ...warning }, ...further].map((each) => ({ ...each, atMs, count: 1 }))
 }
 
+/** The time and level that etcd 3.4, raft and Go put before a plain-text message. */
 const plainHead = /^(?:raft[\d/]+ [\d:]+ [A-Z]+: |[\d-]+ [\d:.]+ [A-Z] \| [\w/]+: |(?:[A-Z]+: )?[\d/]{10} [\d:]{8} )/
 
 /**
- * The messages of 3.4 to 3.7, and the plain ones of 3.4, whose groups are named like the fields of JSON. All must match
- * from the start, because clients choose the keys and names that follow.
+ * The kind of event for each known message of etcd 3.4 and later. For the plain-text log of 3.4, the regex groups are
+ * named like the fields of the JSON log. Every pattern is anchored at the start, because the rest of a message may
+ * quote keys and names, with which a client could imitate another message.
  */
 const messages: readonly (readonly [EventKind, RegExp])[] = [
   ['slow-request', /^apply request took too long/],
@@ -95,6 +101,7 @@ database snapshot|scheduled compaction|defragment|WAL segment|shutting down|an e
 ready to serve|published local|process exited|oom-kill|backend quota|no space left|lease_revoke|\
 alarm raised|alarm disarmed|starting local|"level":"fatal"`
 
+/** Parses a line about a rejected TLS connection. A caller that just closes the connection has only probed the port. */
 function rejection(line: string, message: string, error: string): Parsed[] | undefined {
   if (!message.startsWith('rejected connection')) return undefined
   const isOfPeer = message.endsWith(' on peer endpoint')
@@ -107,8 +114,9 @@ function rejection(line: string, message: string, error: string): Parsed[] | und
 const peerFields = ['peer', 'remote-peer-id', 'peer-id', 'remote-member-id', 'remote-peer-server-name']
 
 /** Returns no event for an unknown message. */
-function parse(message: string, error: string, ofJson: Field, body: string): Parsed[] {
+function parse(message: string, error: string, fromJson: Field, body: string): Parsed[] {
   const [kind, pattern] = messages.find(([, each]) => each.test(message)) ?? []
+  // A slow request quotes the client's keys, which could imitate these errors.
   if (kind !== 'slow-request' && error.endsWith('no space left on device')) return [{ kind: 'disk-full' }]
   if (kind !== 'slow-request' && error.endsWith('too many open files')) return [{ kind: 'no-descriptors' }]
   // Since 3.6, only the writes that an alarm rejects are logged.
@@ -117,28 +125,31 @@ function parse(message: string, error: string, ofJson: Field, body: string): Par
   if (kind === undefined) return []
   if (kind === 'other') return [{ kind }]
   const groups = pattern?.exec(message)?.groups
-  const field: Field = (name) => unescaped(groups?.[name]) ?? ofJson(name)
+  const field: Field = (name) => unescaped(groups?.[name]) ?? fromJson(name)
   if (kind === 'slow-request') return slowRequest(field)
   if (kind === 'slow-answer') return [slowAnswer(field)]
+  // The kind `revision` stands for etcd's traces of requests. Those of reads show their work, the others a revision.
   if (kind === 'revision' && field('operation') === 'range') return [readWork(field, body)]
   if (kind === 'revision')
     return [{ kind, number: numberIn(field('detail'), /^\{read_only:\w+;.*? response_revision:(\d+)/) }]
   const peer = peerFields.map(field).find((id) => id !== undefined)
-  const tookMs = msOf(field('took') ?? field('exceeded-duration') ?? field('clock-drift'))
-  // etcd counts the delay of its probe as drift.
-  if (kind === 'clock-drift' && (tookMs ?? 0) < 1000 + 8 * (msOf(field('rtt')) ?? 0)) return [{ kind: 'other' }]
+  const tookMs = parseMs(field('took') ?? field('exceeded-duration') ?? field('clock-drift'))
+  // etcd counts the delay of its probe as drift, so believe only a drift far above the round trip (`rtt`).
+  if (kind === 'clock-drift' && (tookMs ?? 0) < 1000 + 8 * (parseMs(field('rtt')) ?? 0)) return [{ kind: 'other' }]
   const event = { kind, peer, tookMs, number: numberIn(field('term')), name: field('signal') ?? field('alarm') }
   return kind === 'peer-lost' && /x509: |tls: .*certificate/.test(error)
     ? [event, { kind: 'peer-rejected', peer, error: knownError(error) }]
     : [event]
 }
 
+/** Parses the line about a request that etcd was slow to apply. */
 function slowRequest(field: Field): Parsed[] {
   const [request = '', response = ''] = [field('request'), field('response')]
+  // Remove the quoted keys and names, so that they cannot be taken for a part of the request's structure.
   const shape = request.replaceAll(/"(?:[^"\\]|\\.)*"?/g, '')
   const event: Parsed = {
     kind: 'slow-request',
-    tookMs: msOf(field('took')),
+    tookMs: parseMs(field('took')),
     operation: field('prefix')?.startsWith('read-only') === true ? 'read' : operationIn(shape),
     prefix: prefixIn(request),
     client: wordOf(/^header: ?[<{]ID: ?\d+ +username: ?"([^"]+)"/.exec(request)?.[1]),
@@ -146,12 +157,14 @@ function slowRequest(field: Field): Parsed[] {
     bytes: numberIn(shape, /value_size: ?(\d+)/) ?? numberIn(response, /size:(\d+)$/),
   }
   const hasFailed = /timed out|deadline exceeded|context canceled/.test(field('error') ?? response)
+  // A request that fails after about a second or more also counts as a timeout.
   return hasFailed && (event.tookMs ?? 0) >= 900 ? [event, { kind: 'timeout' }] : [event]
 }
 
+/** Parses the line `request stats`, which has the whole time until the answer, and the client's address. */
 function slowAnswer(field: Field): Parsed {
-  const tookMs = msOf(field('time spent'))
-  // With the log level `debug`, etcd logs every request so.
+  const tookMs = parseMs(field('time spent'))
+  // With the log level `debug`, etcd logs this message for every request. Otherwise it does so only from 300 ms on.
   if (field('level') === 'debug' && (tookMs ?? 0) < 300) return { kind: 'other' }
   return {
     kind: 'slow-answer',
@@ -164,11 +177,16 @@ function slowAnswer(field: Field): Parsed {
   }
 }
 
-/** Counts only the steps in which a read has worked. In the others it has waited, as a victim. */
+/**
+ * Parses etcd's trace of a read, and adds up the steps in which the read has worked. In the other steps it has waited
+ * for something else. Less than 50 ms of work is ignored.
+ */
 function readWork(field: Field, body: string): Parsed {
   const steps = body.split(',"steps":[')[1] ?? ''
-  const own = steps.matchAll(/'(?:range keys|count revisions|filter and sort|assemble the)[^(]*\(duration: ([^)]+)/g)
-  const tookMs = sum([...own], ([, took]) => msOf(took))
+  const workSteps = steps.matchAll(
+    /'(?:range keys|count revisions|filter and sort|assemble the)[^(]*\(duration: ([^)]+)/g,
+  )
+  const tookMs = sum([...workSteps], ([, took]) => parseMs(took))
   if (tookMs < 50) return { kind: 'other' }
   const detail = field('detail') ?? ''
   const [, key = '', end = ''] = /^\{range_begin:(.*?); range_end:(.*?);/.exec(detail) ?? []
@@ -194,11 +212,14 @@ function prefixIn(request: string): string | undefined {
   return key === undefined ? undefined : prefixOf(key)
 }
 
-/** The host cuts long lines, so they are no valid JSON. No value can imitate a field, as its quotes are escaped. */
+/**
+ * Finds a field without parsing, because the host truncates long lines. No value can imitate a field, as its quotes are
+ * escaped.
+ */
 function jsonField(line: string, name: string): string | undefined {
-  const at = line.indexOf(`${name === 'level' ? '{' : ','}"${name}":`)
-  if (at === -1) return undefined
-  const [, text, number] = /^(?:"([^"\\]*(?:\\.[^"\\]*)*)|([\d.]+))/.exec(line.slice(at + name.length + 4)) ?? []
+  const start = line.indexOf(`${name === 'level' ? '{' : ','}"${name}":`)
+  if (start === -1) return undefined
+  const [, text, number] = /^(?:"([^"\\]*(?:\\.[^"\\]*)*)|([\d.]+))/.exec(line.slice(start + name.length + 4)) ?? []
   return unescaped(text) ?? number
 }
 
@@ -206,7 +227,7 @@ function unescaped(text: string | undefined): string | undefined {
   return text?.includes('\\') === true ? text.replaceAll(/\\(["\\])/g, '$1') : text
 }
 
-function msOf(text: string | undefined): number | undefined {
+function parseMs(text: string | undefined): number | undefined {
   const ms = text === undefined ? undefined : durationMs(text.slice(0, 40))
   return ms === undefined ? undefined : Math.round(ms)
 }

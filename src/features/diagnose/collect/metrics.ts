@@ -1,6 +1,6 @@
 import { metricLines, parseMetrics, type Histogram } from '#etcd/metrics.ts'
 import { fetchMetricsText } from '#observe/fetch-metrics.ts'
-import type { MemberLine } from '#session/kv/open.ts'
+import type { MemberConnector } from '#session/kv/open.ts'
 import { sum } from '../numbers.ts'
 import { figureNames, metricsSchema, type Figure, type Metrics } from '../recording.ts'
 
@@ -34,13 +34,15 @@ const sources: Record<Figure, string> = {
   receivesSnapshot: 'etcd_network_snapshot_receive_inflights_total',
 }
 
-export async function readMetrics(line: MemberLine, outer: AbortSignal): Promise<ReturnType<typeof metricsIn>> {
+/** Fetches the /metrics page of one member. `line` opens connections to that member. */
+export async function readMetrics(line: MemberConnector, outer: AbortSignal): Promise<ReturnType<typeof metricsIn>> {
   const socket = await line.connect('http/1.1', 6000)
   const signal = AbortSignal.any([outer, AbortSignal.timeout(6000)])
   const text = await fetchMetricsText(socket, signal).finally(() => socket.destroy())
   return metricsIn(text, Date.now())
 }
 
+/** Extracts from a /metrics page the values that `diagnose` records, and the member's ID. */
 export function metricsIn(text: string, atMs: number): { metrics: Metrics; id: string | undefined } {
   const disk = parseMetrics(text)?.disk
   if (disk === undefined) throw new Error('its /metrics page is not etcd’s')
@@ -59,7 +61,10 @@ export function metricsIn(text: string, atMs: number): { metrics: Metrics; id: s
   return { metrics: metricsSchema.parse(metrics), id: lines.get('etcd_server_id')?.[0]?.labels?.split('"')[1] }
 }
 
-/** Each watch and each stream of renewals ends with an error, even if its client only leaves. */
+/**
+ * Returns the failed gRPC calls that one line of the metrics counts. Skips streams: each watch and each stream of lease
+ * renewals ends with an error, even if its client only disconnects.
+ */
 function failuresIn({ labels = '', number: count }: { labels?: string | undefined; number: number }) {
   const [method, status] = ['method', 'code'].map((name) => new RegExp(`grpc_${name}="(\\w{1,40})"`).exec(labels)?.[1])
   if (method === undefined || status === undefined || status === 'OK' || labels.includes('bidi_stream')) return []

@@ -1,13 +1,13 @@
 import { readPeerPorts } from '#observe/parse/network.ts'
 import { portsScript, type NamedPort } from '#observe/probe/host.ts'
-import type { PeerPort } from '#observe/state.ts'
-import { readLines, type Source } from './source.ts'
+import type { ObservedPeerPort } from '#observe/state.ts'
+import { readLines, type RecordingSource } from './source.ts'
 
 /** Connects from this host to the ports. Returns the names of those whose result is not among the `expected` ones. */
 export async function readBlockedPorts(
-  source: Source,
+  source: RecordingSource,
   ports: readonly NamedPort[],
-  expected: readonly PeerPort[],
+  expected: readonly ObservedPeerPort[],
 ): Promise<string[]> {
   const lines: string[] = []
   await readLines(source, 'connect to the other members', portsScript('ports', ports), (line) => void lines.push(line))

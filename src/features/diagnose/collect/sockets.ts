@@ -1,9 +1,9 @@
-import type { Socket } from '#observe/sockets.ts'
+import type { TcpSocket } from '#observe/sockets.ts'
 import { highest, sum } from '../numbers.ts'
 import type { Traffic } from '../recording.ts'
 
 /** Sums by address what the connections have carried between two readings. */
-export function trafficBetween(before: readonly Socket[], after: readonly Socket[]): Traffic[] {
+export function trafficBetween(before: readonly TcpSocket[], after: readonly TcpSocket[]): Traffic[] {
   const earlier = new Map(before.map((socket) => [socket.id, socket]))
   return [...Map.groupBy(after, ({ remote }) => remote.address)].map(([address, sockets]) => {
     const growth = (pattern: RegExp): number =>
@@ -28,11 +28,13 @@ export function trafficBetween(before: readonly Socket[], after: readonly Socket
   })
 }
 
-/** The other side reports segments that it got twice. Those were late, not lost. */
-function lost(socket: Socket | undefined): number {
+/**
+ * Counts the retransmitted segments, without those that the receiver reports as duplicates: these were late, not lost.
+ */
+function lost(socket: TcpSocket | undefined): number {
   return Math.max(0, figure(socket, / retrans:\d+\/(\d+)/) - figure(socket, / dsack_dups:(\d+)/))
 }
 
-function figure(socket: Socket | undefined, pattern: RegExp): number {
+function figure(socket: TcpSocket | undefined, pattern: RegExp): number {
   return Number(pattern.exec(socket?.details ?? '')?.[1]) || 0
 }

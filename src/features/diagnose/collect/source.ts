@@ -5,8 +5,8 @@ import { runScript } from '#engine/run-script.ts'
 import type { Host, Script } from '#host/host.ts'
 import type { Node } from '#inventory/model.ts'
 
-/** A connected host, and where its member is found. */
-export interface Source {
+/** A connected host, with the systemd unit, the log and the data directory of its member. */
+export interface RecordingSource {
   host: Host
   node: Node
   unit: string
@@ -17,11 +17,14 @@ export interface Source {
 }
 
 const limitMs = 30_000
-const mostBytes = 32 * 2 ** 20
+const maxBytes = 32 * 2 ** 20
 
-/** Logs and the WAL hold keys, values and tokens, so this output passes beside sudo, which may record output. */
+/**
+ * Runs a script and streams its output. Logs and the WAL hold keys, values and tokens, so the output does not pass
+ * through sudo, which may record it.
+ */
 export async function readBytes(
-  { host, signal: outer }: Source,
+  { host, signal: outer }: RecordingSource,
   what: string,
   script: Script,
   onChunk: (chunk: Uint8Array) => void,
@@ -29,12 +32,12 @@ export async function readBytes(
   const failure = (answered: string): DeployError =>
     new DeployError({ host: host.name, message: `could not ${what}`, answered })
   const limit = new AbortController()
-  // Output extends `timeoutMs`, so a host could answer forever.
+  // Each chunk of output restarts `timeoutMs`, so this timer limits the total time.
   const timer = setTimeout(() => limit.abort(failure(`no end within ${limitMs / 1000} s`)), limitMs)
   let sizeBytes = 0
   const stdoutTo = (chunk: Uint8Array): void => {
     sizeBytes += chunk.length
-    if (sizeBytes > mostBytes) limit.abort(failure('the output is too long'))
+    if (sizeBytes > maxBytes) limit.abort(failure('the output is too long'))
     else onChunk(chunk)
   }
   try {
@@ -46,7 +49,12 @@ export async function readBytes(
   }
 }
 
-export function readLines(source: Source, what: string, script: Script, onLine: (line: string) => void): Promise<void> {
+export function readLines(
+  source: RecordingSource,
+  what: string,
+  script: Script,
+  onLine: (line: string) => void,
+): Promise<void> {
   const decoder = new StringDecoder()
   let rest = ''
   return readBytes(source, what, script, (chunk) => {

@@ -30,29 +30,29 @@ const entrySchema = z.object({
   CPU_USAGE_NSEC: text,
 })
 
-/** Parses an entry of systemd, cron or the kernel, in JSON. `ownUnit` is that of the member. */
-export function eventsInEntry(line: string, ownUnit: string): LogEvent[] {
+/** Parses a JSON entry of the journal from systemd, cron or the kernel. `memberUnit` is etcd's systemd unit. */
+export function eventsInEntry(line: string, memberUnit: string): LogEvent[] {
   const entry = parseJson(entrySchema, line)
   if (entry === undefined) return []
   const { MESSAGE: message, UNIT: unit = '', MESSAGE_ID: id, CPU_USAGE_NSEC: cpuNs } = entry
-  const at = { atMs: Math.round(Number(entry['__REALTIME_TIMESTAMP']) / 1000), count: 1 }
+  const base = { atMs: Math.round(Number(entry['__REALTIME_TIMESTAMP']) / 1000), count: 1 }
   if (entry['_TRANSPORT'] === 'kernel')
     return kernelMessages.flatMap(([kind, pattern]) => {
       const match = pattern.exec(message)
-      return match === null ? [] : [{ ...at, kind, name: match[1] && plainWord(match[1]) }]
+      return match === null ? [] : [{ ...base, kind, name: match[1] && plainWord(match[1]) }]
     })
-  if (id === undefined) return message.includes(') CMD (') ? [{ ...at, kind: 'job-begin', name: 'cron' }] : []
+  if (id === undefined) return message.includes(') CMD (') ? [{ ...base, kind: 'job-begin', name: 'cron' }] : []
   const kind = systemMessages.get(id)
-  if (kind === 'suppressed') return message.endsWith(ownUnit) ? [{ ...at, kind }] : []
-  if (unit === 'sysinit.target' && kind === 'job-begin') return [{ ...at, kind: 'boot' }]
-  // Logins start the units of users. A job that runs once counts as started only when it has finished.
-  const isJob = unit.endsWith('.service') && unit !== ownUnit && !/^(?:user|sshd?)[@-]/.test(unit)
+  if (kind === 'suppressed') return message.endsWith(memberUnit) ? [{ ...base, kind }] : []
+  if (unit === 'sysinit.target' && kind === 'job-begin') return [{ ...base, kind: 'boot' }]
+  // The units that SSH logins start are no jobs. A oneshot job logs "started" only when it has finished.
+  const isJob = unit.endsWith('.service') && unit !== memberUnit && !/^(?:user|sshd?)[@-]/.test(unit)
   if (kind === undefined || !isJob) return []
   const cpuMs = cpuNs === undefined ? undefined : Math.round(Number(cpuNs) / 1e6)
-  return [{ ...at, kind: message.startsWith('Finished ') ? 'job-end' : kind, name: unitWord(unit), cpuMs }]
+  return [{ ...base, kind: message.startsWith('Finished ') ? 'job-end' : kind, name: unitWord(unit), cpuMs }]
 }
 
-/** The instance of a template is an argument, and may be anything. */
+/** Removes the instance from the name of a template unit, because the instance may be any private text. */
 export function unitWord(unit: string): string {
   return plainWord(unit.replace(/@.*\./, '@.'))
 }

@@ -1,13 +1,15 @@
 import type { LogEvent } from '../recording.ts'
 
 /**
- * Returns the part of a message that etcd's source code has fixed. In JSON, etcd puts all else into further fields, and
- * its libraries append it after a colon or in quotes. The plain log of 3.4 also has names of users among its words.
+ * Returns the constant part of a log message, which is safe to publish. In JSON, etcd puts the variable parts into
+ * further fields, and its libraries append them after a colon or in quotes. The plain-text log of 3.4 also has user
+ * names among its words.
  */
 export function fixedMessage(message: string, isJson: boolean): string | undefined {
   const text = message.slice(0, 300).replace(/^(?:\[[^\]]*] ?|[\w.]+: )+/, '')
   const [start = ''] = (isJson ? /^[\w .,;'`()%/+-]+/ : /^[\w .,;/-]+/).exec(text) ?? []
   const fixed = isJson ? start : start.replace(/\b(user|role|name|token|key|proxy request)\b.*/, '$1')
+  // Replace numbers, hexadecimal IDs and durations with `N`.
   const general = fixed.replaceAll(/\b[\da-f]*\d[\da-f.]*(?:[mn]?s)?\b/g, 'N').replaceAll('`', "'")
   return general.slice(0, 120).replace(/[ ,(]+$/, '') || undefined
 }

@@ -1,4 +1,4 @@
-import type { Facts } from '../facts.ts'
+import type { DiagnosisFacts } from '../facts.ts'
 import { highest } from '../numbers.ts'
 import type { Traffic } from '../recording.ts'
 
@@ -7,18 +7,19 @@ export type Link = Traffic & Ends
 
 type Ends = Record<'host' | 'peer', string>
 
-export function linksIn({ hosts }: Facts): Link[] {
+export function linksIn({ hosts }: DiagnosisFacts): Link[] {
   return hosts.flatMap(({ name, sample }) => sample?.peers.map((each) => ({ ...each, host: name })) ?? [])
 }
 
-/** Divides the links that deliver anything. The others are cut. */
-export function judgedLinks(facts: Facts, isBad: (link: Link) => boolean, leastSegments = 0) {
+/** Returns the bad links, and the hosts that they have in common. Ignores broken links, which deliver nothing. */
+export function judgedLinks(facts: DiagnosisFacts, isBad: (link: Link) => boolean, leastSegments = 0) {
   const links = linksIn(facts).filter(({ sentBytes }) => sentBytes > 0)
-  const [bad, good] = [links.filter(isBad), links.filter((link) => !isBad(link) && link.segments >= leastSegments)]
+  const bad = links.filter(isBad)
+  const good = links.filter((link) => !isBad(link) && link.segments >= leastSegments)
   return { bad, hosts: commonEnds(bad, good) }
 }
 
-/** The hosts that most bad links have in common. A good link to a third host speaks for an end. */
+/** The hosts that most bad links have in common. A host with a good link to a third host is less suspect. */
 export function commonEnds(bad: readonly Ends[], good: readonly Ends[] = []): string[] {
   const partners = (links: readonly Ends[], name: string): string[] =>
     links.flatMap(({ host, peer }) => (host === name ? [peer] : peer === name ? [host] : []))

@@ -1,47 +1,59 @@
-import type { Facts } from '../facts.ts'
+import type { DiagnosisFacts } from '../facts.ts'
 import type { HostRecord, LogEvent } from '../recording.ts'
-import { bursts, during, lengthMs, overlaps, type Span } from '../spans.ts'
+import { bursts, during, lengthMs, overlaps, type TimeSpan } from '../spans.ts'
 import { runsAt, wasLeftStopped } from './commands.ts'
 
 /** A time from the end of a member's process until the next process has found a leader. */
-export interface Downtime extends Span {
+export interface Downtime extends TimeSpan {
   host: string
-  /** `unseen`: the log has no end of the earlier process. `new`: the member had no earlier process. */
+  /**
+   * `stop` and `exit`: the log shows that the process was stopped, or has exited. `unseen`: the log has no end of the
+   * earlier process. `new`: the member had no earlier process.
+   */
   began: 'stop' | 'exit' | 'unseen' | 'new'
   /** A command of etcd-deploy has stopped the member. */
   isOurs: boolean
   hasEnded: boolean
 }
 
-type Begun = Pick<Downtime, 'fromMs' | 'began'>
+type DowntimeStart = Pick<Downtime, 'fromMs' | 'began'>
 
-/** Includes only what the logs prove, and nothing about a host that was not read. */
-export function downtimesOf(facts: Facts, record: HostRecord): Downtime[] {
-  const { name: host, member, gaps, completeFromMs, events } = record
+/**
+ * Finds the downtimes of one member that its log proves, in the period that `diagnose` examines (`sinceMs` to
+ * `untilMs`). The log's events are complete only from `completeFromMs` on. A `respawn` event means that the kubelet has
+ * started a new container, and `bootstrap` that a member has started without data.
+ */
+export function downtimesOf(facts: DiagnosisFacts, record: HostRecord): Downtime[] {
+  const { name: host, member: stateNow, gaps, completeFromMs, events } = record
   const { sinceMs, untilMs } = facts.recording
-  const found: (Begun & Pick<Downtime, 'toMs' | 'hasEnded'>)[] = []
-  let [open, hasStarted]: [Begun | undefined, boolean] = [undefined, false]
+  const downtimes: (DowntimeStart & Pick<Downtime, 'toMs' | 'hasEnded'>)[] = []
+  // The downtime that has begun and not yet ended, and whether a new process has started during it.
+  let unfinished: DowntimeStart | undefined = undefined
+  let hasStarted: boolean = false
   for (const { kind, atMs } of events) {
     if (kind === 'stop' || kind === 'exit') {
-      open ??= { fromMs: atMs, began: kind }
+      unfinished ??= { fromMs: atMs, began: kind }
       hasStarted = false
     } else if (kind === 'start' || kind === 'boot' || kind === 'respawn') {
+      // If a complete log has nothing before this start, the member was down from the beginning of the period.
       const isFirstLine = kind === 'start' && completeFromMs <= sinceMs && !ranBefore(record, atMs)
-      open ??= { fromMs: isFirstLine ? Math.min(sinceMs, atMs) : missedSince(facts, host, atMs), began: 'unseen' }
+      unfinished ??= { fromMs: isFirstLine ? Math.min(sinceMs, atMs) : missedSince(facts, host, atMs), began: 'unseen' }
       hasStarted = kind === 'start'
-    } else if (kind === 'bootstrap' && open?.began === 'unseen') open.began = 'new'
-    else if (open !== undefined && (kind === 'ready' || (kind === 'leader' && hasStarted))) {
-      found.push({ ...open, toMs: atMs, hasEnded: true })
-      open = undefined
+    } else if (kind === 'bootstrap' && unfinished?.began === 'unseen') unfinished.began = 'new'
+    else if (unfinished !== undefined && (kind === 'ready' || (kind === 'leader' && hasStarted))) {
+      downtimes.push({ ...unfinished, toMs: atMs, hasEnded: true })
+      unfinished = undefined
     }
   }
-  const isPresent = untilMs >= facts.now.fromMs
-  if (isPresent && member === 'stopped')
-    open ??= { fromMs: missedSince(facts, host, facts.now.fromMs), began: 'unseen' }
-  if (open !== undefined && !(isPresent && member === 'serves')) found.push({ ...open, toMs: untilMs, hasEnded: false })
-  // A search that did not finish may have missed the return.
+  const periodReachesNow = untilMs >= facts.now.fromMs
+  // `stateNow` was measured during `facts.now`, and says nothing about a period that has ended before.
+  if (periodReachesNow && stateNow === 'stopped')
+    unfinished ??= { fromMs: missedSince(facts, host, facts.now.fromMs), began: 'unseen' }
+  if (unfinished !== undefined && !(periodReachesNow && stateNow === 'serves'))
+    downtimes.push({ ...unfinished, toMs: untilMs, hasEnded: false })
+  // If the search of the log did not finish, it may have missed the restart that ended an older downtime.
   const provenFromMs = gaps.includes('log-searched-partly') ? completeFromMs : 0
-  return found
+  return downtimes
     .filter(({ fromMs, toMs }) => fromMs >= provenFromMs && toMs >= sinceMs)
     .map((each) => ({ ...each, host, isOurs: isOurs(facts, each) }))
 }
@@ -50,55 +62,64 @@ export function downtimesOf(facts: Facts, record: HostRecord): Downtime[] {
  * The times in which the member may have had no ready process. Unlike `downtimesOf`, it assumes the worst: a process
  * without a logged end has ended with its last line, and a host that was not read is down.
  */
-export function possibleDowntimes(facts: Facts, { member, events, gaps, completeFromMs }: HostRecord): Span[] {
-  const spans: Span[] = []
-  let [lastMs, downMs]: [number, number | undefined] = [0, undefined]
+export function possibleDowntimes(
+  facts: DiagnosisFacts,
+  { member, events, gaps, completeFromMs }: HostRecord,
+): TimeSpan[] {
+  const spans: TimeSpan[] = []
+  let lastSeenMs: number = 0
+  let downSinceMs: number | undefined = undefined
   for (const event of events) {
     const { kind, atMs } = event
-    if (kind === 'stop' || kind === 'exit' || isRemoval(event)) downMs ??= atMs
-    else if (kind === 'start' || kind === 'boot' || kind === 'respawn') downMs ??= lastMs
+    if (kind === 'stop' || kind === 'exit' || isRemoval(event)) downSinceMs ??= atMs
+    else if (kind === 'start' || kind === 'boot' || kind === 'respawn') downSinceMs ??= lastSeenMs
     else if (kind === 'ready') {
-      spans.push({ fromMs: downMs ?? 0, toMs: atMs })
-      downMs = undefined
+      spans.push({ fromMs: downSinceMs ?? 0, toMs: atMs })
+      downSinceMs = undefined
     }
-    if (kind !== 'other' && !kind.startsWith('job-')) lastMs = atMs
+    // Events of the host's jobs do not show that etcd was running.
+    if (kind !== 'other' && !kind.startsWith('job-')) lastSeenMs = atMs
   }
-  // A sampled log may lack the start.
-  if (downMs !== undefined && downMs < completeFromMs && member === 'serves')
-    spans.push({ fromMs: downMs, toMs: completeFromMs })
-  else if (downMs !== undefined || member === 'stopped' || gaps.includes('host'))
-    spans.push({ fromMs: downMs ?? lastMs, toMs: facts.now.toMs })
+  // The member serves now, so its start must be in the older part of the log, of which only slices were read.
+  if (downSinceMs !== undefined && downSinceMs < completeFromMs && member === 'serves')
+    spans.push({ fromMs: downSinceMs, toMs: completeFromMs })
+  else if (downSinceMs !== undefined || member === 'stopped' || gaps.includes('host'))
+    spans.push({ fromMs: downSinceMs ?? lastSeenMs, toMs: facts.now.toMs })
   return spans
 }
 
-/** A member that learns of its own removal ends, and logs no stop. */
+/** A member that learns of its own removal exits without logging a stop. */
 export function isRemoval({ error }: LogEvent): boolean {
   return error === 'permanently removed from the cluster'
 }
 
-/** Longer than a restart or a reboot takes. */
-export function isLong(facts: Facts, downtime: Downtime): boolean {
+/** Whether a downtime that etcd-deploy has not caused is longer than a restart (15 s) or a reboot (5 min) takes. */
+export function isLongDowntime(facts: DiagnosisFacts, downtime: Downtime): boolean {
   const hasBooted = during(facts.on(downtime.host, 'boot'), downtime).length > 0
   return !downtime.isOurs && downtime.began !== 'new' && lengthMs(downtime) > (hasBooted ? 300_000 : 15_000)
 }
 
-/** Extends the moment of a crash by the election that follows, and until the member is back. */
-export function untilBack(facts: Facts, host: string, span: Span): Span {
+/** Extends the `span` of a crash by 5 s for the election that follows, or until the member is back if that is later. */
+export function untilBack(facts: DiagnosisFacts, host: string, span: TimeSpan): TimeSpan {
   const last = during(facts.downtimes, span, 1000).findLast((each) => each.host === host)
   return { fromMs: span.fromMs, toMs: Math.max(span.toMs + 5000, last?.toMs ?? 0) }
 }
 
-function isOurs({ runs }: Facts, { fromMs, began }: Begun): boolean {
+function isOurs({ runs }: DiagnosisFacts, { fromMs, began }: DowntimeStart): boolean {
   return began === 'unseen' ? wasLeftStopped(runs, fromMs) : began === 'stop' && runsAt(runs, fromMs).length > 0
 }
 
-/** A start logs some lines before the one that names it. */
+/**
+ * Whether the log shows a process before this start. Ignores the last 5 s: etcd logs some lines before its `start`
+ * line.
+ */
 function ranBefore({ events }: HostRecord, startMs: number): boolean {
-  const lifeMs = events.find(({ kind }) => kind === 'start' || kind === 'ready')?.atMs ?? startMs
-  return lifeMs < startMs || events.some(({ kind, atMs }) => atMs < startMs - 5000 && !kind.startsWith('job-'))
+  const firstStartMs = events.find(({ kind }) => kind === 'start' || kind === 'ready')?.atMs ?? startMs
+  return firstStartMs < startMs || events.some(({ kind, atMs }) => atMs < startMs - 5000 && !kind.startsWith('job-'))
 }
 
-function missedSince(facts: Facts, host: string, atMs: number): number {
+/** When the peers began to miss this member, if they still did within 30 s before `atMs`. Otherwise, `atMs`. */
+function missedSince(facts: DiagnosisFacts, host: string, atMs: number): number {
   const complaints = bursts(facts.about(host, 'peer-lost').filter((sign) => sign.atMs <= atMs)).at(-1)
   return complaints !== undefined && overlaps(complaints, { fromMs: atMs, toMs: atMs }, 30_000)
     ? complaints.fromMs

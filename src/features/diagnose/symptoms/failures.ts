@@ -1,20 +1,23 @@
 import { maxOwnRefusals } from '#deployed/login/layout.ts'
-import type { Facts } from '../facts.ts'
+import type { DiagnosisFacts } from '../facts.ts'
 import type { FailureJson as Failure } from '../model.ts'
 import { ranked, sum } from '../numbers.ts'
 import type { HostRecord } from '../recording.ts'
 import { amountOf, listText } from '../wording.ts'
 
 /** Fewer failures in a sample are normal, as of a client that finds its lease expired. */
-export const leastFailures = 5
+export const minFailures = 5
 
-/** With a password, our scripts try each call without a login first. Only clients write much, or have a wrong password. */
+/**
+ * Whether etcd-deploy may have caused this failure. With a password, its scripts try each call without a login first.
+ * Failed writes and logins are attributed to clients.
+ */
 export function mayBeOwnRefusal({ usesPassword }: HostRecord, { method, status }: Failure): boolean {
   return usesPassword === true && status === 'InvalidArgument' && !['Put', 'Txn', 'Authenticate'].includes(method)
 }
 
-/** The requests that have failed during the sample, the most frequent first. */
-export function sampledFailures({ hosts }: Facts): Failure[] {
+/** The requests that have failed between the two readings of the metrics (the sample), the most frequent first. */
+export function sampledFailures({ hosts }: DiagnosisFacts): Failure[] {
   const grown = hosts.flatMap((host) =>
     failuresSinceStart(host).flatMap((failure) => {
       const earlier = host.before?.failures
@@ -26,7 +29,10 @@ export function sampledFailures({ hosts }: Facts): Failure[] {
   return ranked(grown, ({ count }) => count)
 }
 
-/** Clients with a password also log in if authentication is off, and `space --reclaim` repeats its compaction. */
+/**
+ * Expected failures: clients with a password log in even if authentication is off, and `space --reclaim` repeats its
+ * compaction.
+ */
 const harmless = new Set(['Authenticate FailedPrecondition', 'Compact OutOfRange'])
 
 export function failuresSinceStart({ name, after }: HostRecord): Failure[] {
@@ -35,7 +41,7 @@ export function failuresSinceStart({ name, after }: HostRecord): Failure[] {
     .map((failure) => ({ ...failure, host: name }))
 }
 
-/** Otherwise, the request had no answer in time. */
+/** Whether etcd has rejected the request. With the other statuses, the request had no answer in time. */
 export function isRefusal({ status }: Failure): boolean {
   return !['Unavailable', 'DeadlineExceeded', 'Canceled', 'Unknown'].includes(status)
 }

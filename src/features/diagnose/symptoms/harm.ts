@@ -1,17 +1,17 @@
-import { hostsOf, longestMs, type Facts } from '../facts.ts'
+import { hostsOfSigns, longestMs, type DiagnosisFacts } from '../facts.ts'
 import { sum } from '../numbers.ts'
-import { bursts, covers, during, lengthMs, type Burst, type Span } from '../spans.ts'
+import { bursts, spanCovers, during, lengthMs, type Burst, type TimeSpan } from '../spans.ts'
 import { msText } from '../wording.ts'
-import { isLong } from './downtimes.ts'
-import { failureLines, isRefusal, leastFailures, sampledFailures } from './failures.ts'
+import { isLongDowntime } from './downtimes.ts'
+import { failureLines, isRefusal, minFailures, sampledFailures } from './failures.ts'
 
 /** Something that clients or members have suffered. Its lines describe it, and name no cause. */
-export type Harm = Span & { lines: string[] }
+export type Harm = TimeSpan & { lines: string[] }
 
 /** Each period with harm, whether a rule knows its cause or not. */
-export function harmIn(facts: Facts): Burst<Harm>[] {
+export function harmIn(facts: DiagnosisFacts): Burst<Harm>[] {
   const { outages } = facts
-  const down = facts.downtimes.filter((each) => isLong(facts, each) || during(outages, each).length > 0)
+  const down = facts.downtimes.filter((each) => isLongDowntime(facts, each) || during(outages, each).length > 0)
   return bursts(
     [
       ...outages.map((span) => harm(span, `the cluster had no quorum or no leader for ${lengthText(span)}`)),
@@ -23,15 +23,19 @@ export function harmIn(facts: Facts): Burst<Harm>[] {
   )
 }
 
-/** The harm that shows neither in the effects of a finding nor in the timeline. */
-export function uncountedHarm(facts: Facts): Harm[] {
+/**
+ * The harm that shows neither in the effects of a finding nor in the timeline. That is a single member without a
+ * leader, and what only the measurement (`facts.now`) shows: members that do not answer, timeouts in the metrics, and
+ * packet loss to clients.
+ */
+export function uncountedHarm(facts: DiagnosisFacts): Harm[] {
   const { now } = facts
   const outages = [...facts.outages, ...facts.allowedOutages]
   const leaderless = facts.leaderless.filter(
-    (span) => (lengthMs(span) >= 5000 || span.toMs >= now.toMs) && !outages.some((each) => covers(each, span)),
+    (span) => (lengthMs(span) >= 5000 || span.toMs >= now.toMs) && !outages.some((each) => spanCovers(each, span)),
   )
   const timeouts = sampledFailures(facts).filter((failure) => !isRefusal(failure))
-  const isTimingOut = sum(timeouts, ({ count }) => count) >= leastFailures && !facts.isPlanned(now)
+  const isTimingOut = sum(timeouts, ({ count }) => count) >= minFailures && !facts.isPlanned(now)
   const present = [
     ...facts.hosts.flatMap(({ name, member }) => (member === 'silent' ? `etcd on ${name} did not answer` : [])),
     ...(isTimingOut ? failureLines(timeouts) : []),
@@ -44,7 +48,7 @@ export function uncountedHarm(facts: Facts): Harm[] {
 }
 
 /** etcd logs nothing about a bad link to a client. */
-function lossToClients({ hosts }: Facts): string[] {
+function lossToClients({ hosts }: DiagnosisFacts): string[] {
   return hosts.flatMap(({ name, sample }) =>
     (sample?.clients ?? [])
       .filter(({ resent, segments }) => resent >= 4 && resent >= 0.02 * segments)
@@ -52,8 +56,8 @@ function lossToClients({ hosts }: Facts): string[] {
   )
 }
 
-/** Mild trouble counts if a request has failed or taken seconds, or if the trouble has lasted. */
-function slowPeriods({ incidents, trouble }: Facts): Span[] {
+/** The incidents, and also milder trouble in which a request has timed out or taken seconds, or which has lasted. */
+function slowPeriods({ incidents, trouble }: DiagnosisFacts): TimeSpan[] {
   const rest = trouble.filter((sign) => during(incidents, sign, 5000).length === 0)
   const mild = bursts(rest, 3000).filter(
     ({ items }) =>
@@ -64,18 +68,18 @@ function slowPeriods({ incidents, trouble }: Facts): Span[] {
   return [...incidents, ...mild]
 }
 
-function slownessLines(facts: Facts, span: Span): string[] {
+function slownessLines(facts: DiagnosisFacts, span: TimeSpan): string[] {
   const trouble = during(facts.trouble, span)
-  return hostsOf(trouble).flatMap((host) => {
+  return hostsOfSigns(trouble).flatMap((host) => {
     const slowestMs = longestMs(trouble.filter((sign) => sign.host === host))
     return slowestMs > 0 ? `requests took up to ${msText(slowestMs)} on ${host}` : []
   })
 }
 
-function harm({ fromMs, toMs }: Span, ...lines: string[]): Harm {
+function harm({ fromMs, toMs }: TimeSpan, ...lines: string[]): Harm {
   return { fromMs, toMs, lines }
 }
 
-function lengthText(span: Span): string {
+function lengthText(span: TimeSpan): string {
   return msText(lengthMs(span))
 }

@@ -3,8 +3,8 @@ import { dateOf, parseTime } from '#base/written-time.ts'
 import { onCalendar } from '#etcd/moment.ts'
 
 /**
- * Spells `--since` so that all versions of journalctl and `date` read it. The clock of the host counts for `10m`, and
- * its zone for a time without one.
+ * Converts `--since` to forms that all versions of journalctl and `date` read. `10m` is relative to the host's clock,
+ * and a time without a zone is in the host's zone.
  */
 export function sinceArguments(since: string, nowMs: number): { journalctl: string; date: string } {
   if (since.trim() === '')
@@ -12,7 +12,7 @@ export function sinceArguments(since: string, nowMs: number): { journalctl: stri
       '--since: the time is empty',
       "examples: --since 10m, --since '2026-11-21 12:00', --since 2026-11-21T12:00:00Z",
     )
-  // journalctl has further forms, and reads `M` as months.
+  // Pass on unchanged what is not parsed here: journalctl knows more forms, and reads `M` as months.
   const time = /\d ?M(?![A-Za-z])/.test(since) ? undefined : parseTime(since, nowMs)
   if (time === undefined) return forBoth(since)
   if (time.kind === 'instant') return forBoth(`@${Math.floor(time.timeMs / 1000)}`)
@@ -22,7 +22,7 @@ export function sinceArguments(since: string, nowMs: number): { journalctl: stri
   }
   if (time.zone !== undefined) return forBoth(`@${Math.floor(Math.min(...onCalendar(time, nowMs)) / 1000)}`)
   if (time.day === 'today') return forBoth(time.time)
-  // The days of `date` do not begin at midnight, and journalctl takes no time after `yesterday`.
+  // For `date`, `yesterday` means 24 hours ago, while journalctl accepts no time after that word.
   if (time.day === 'yesterday' && time.time === '00:00:00') return { journalctl: 'yesterday', date: 'yesterday 00:00' }
   return forBoth(`${dateOf(time, nowMs)} ${time.time}`)
 }

@@ -4,9 +4,13 @@ import type { KeyEvent } from '#etcd/kv/model.ts'
 import type { TimeMark } from '#etcd/moment.ts'
 import { BrokenSegment } from './segment.ts'
 
+/** The byte of `\n`. */
+const newline = 10
+
 /**
- * A segment is not trusted, and gzip can make it a thousand times larger. These limits bound the memory that its
- * contents take.
+ * The journal is a log of etcd's changes that the hosts save. A segment is one gzipped file of it, with the events of a
+ * watch, and with notes, which are lines that begin with `#` (see `piecesOf`). It is not trusted, and can unpack to a
+ * thousand times its size, so these limits bound the memory for reading it.
  */
 export const limits = {
   /** etcd advises against requests of more than 10 MiB. */
@@ -18,33 +22,38 @@ export const limits = {
   notes: 1_000_000,
 }
 
-/** Yields the lines that begin with `#`. Throws `BrokenSegment`. */
-export async function* notesIn(bytes: Buffer, most = limits): AsyncGenerator<string> {
-  for await (const piece of piecesOf(bytes, most)) if (typeof piece === 'string') yield piece
+/** Yields the notes of a segment. Throws `BrokenSegment`. */
+export async function* notesIn(bytes: Buffer, max = limits): AsyncGenerator<string> {
+  for await (const piece of piecesOf(bytes, max)) if (typeof piece === 'string') yield piece
 }
 
-/** Yields whole revisions, also some that earlier or later runs have. Throws `BrokenSegment`. */
+/**
+ * Yields the events of complete revisions. Each run of the host's timer appends to the segment, and two runs may have
+ * saved the same revision. Throws `BrokenSegment`.
+ */
 export async function* revisionsIn(
   bytes: Buffer,
   onNote: (note: string) => void,
-  most = limits,
+  max = limits,
 ): AsyncGenerator<KeyEvent[]> {
-  const held: KeyEvent[] = []
-  let lastBytes = 0
-  for await (const piece of piecesOf(bytes, most)) {
+  // The events that are not yielded yet. Their last revision may continue in the next piece.
+  const pendingEvents: KeyEvent[] = []
+  let lastRevisionBytes = 0
+  for await (const piece of piecesOf(bytes, max)) {
     if (typeof piece === 'string') {
       onNote(piece)
       continue
     }
-    let lastBegins = 0
+    let lastRevisionStart = 0
     for (const event of eventsIn(piece.text, piece.endsLine)) {
-      if (event.modRevision !== held.at(-1)?.modRevision) [lastBegins, lastBytes] = [held.length, 0]
-      lastBytes += event.key.length + event.value.length
-      if (held.push(event) - lastBegins > most.revisionEvents || lastBytes > most.revisionBytes)
+      if (event.modRevision !== pendingEvents.at(-1)?.modRevision)
+        [lastRevisionStart, lastRevisionBytes] = [pendingEvents.length, 0]
+      lastRevisionBytes += event.key.length + event.value.length
+      if (pendingEvents.push(event) - lastRevisionStart > max.revisionEvents || lastRevisionBytes > max.revisionBytes)
         throw new BrokenSegment(`its revision ${event.modRevision} is too large`)
     }
-    const count = piece.endsLine ? held.length : lastBegins
-    if (count > 0) yield held.splice(0, count)
+    const completeCount = piece.endsLine ? pendingEvents.length : lastRevisionStart
+    if (completeCount > 0) yield pendingEvents.splice(0, completeCount)
   }
 }
 
@@ -56,34 +65,40 @@ type Piece = string | { text: Buffer; endsLine: boolean }
  * it has asked for, the lines of `etcdctl watch -w json`, and `#mark MILLISECONDS REVISION`. A line of the watch has
  * whole revisions, and can be longer than any buffer.
  */
-async function* piecesOf(bytes: Buffer, most: typeof limits): AsyncGenerator<Piece> {
-  // A copy that was cut off is good up to its last mark.
-  const text = createGunzip({ chunkSize: 256 * 1024, finishFlush: constants.Z_SYNC_FLUSH }).end(bytes)
-  let [held, heldBytes, notes, isFirst]: [Buffer[], number, number, boolean] = [[], 0, 0, true]
+async function* piecesOf(bytes: Buffer, max: typeof limits): AsyncGenerator<Piece> {
+  // Accept a truncated copy, which is valid up to its last mark.
+  const unpacked = createGunzip({ chunkSize: 256 * 1024, finishFlush: constants.Z_SYNC_FLUSH }).end(bytes)
+  // The start of the current line or event, from earlier chunks.
+  let held: Buffer[] = []
+  let heldBytes: number = 0
+  let noteCount: number = 0
+  let isFirst: boolean = true
   const withHeld = (end: Buffer): Buffer => {
-    const whole = heldBytes === 0 ? end : Buffer.concat([...held, end])
+    const joined = heldBytes === 0 ? end : Buffer.concat([...held, end])
     ;[held, heldBytes] = [[], 0]
-    return whole
+    return joined
   }
   try {
-    for await (const chunk of text as AsyncIterable<Buffer>) {
+    for await (const chunk of unpacked as AsyncIterable<Buffer>) {
       if (isFirst && !chunk.subarray(0, header.length).equals(header))
         throw new BrokenSegment('it is no segment of a journal, or one of a newer etcd-deploy')
       isFirst = false
       let begin = 0
-      for (let end = chunk.indexOf(10); end !== -1; begin = end + 1, end = chunk.indexOf(10, begin)) {
+      for (let end = chunk.indexOf(newline); end !== -1; begin = end + 1, end = chunk.indexOf(newline, begin)) {
         if (end === begin && heldBytes === 0) continue
         const line = withHeld(chunk.subarray(begin, end))
+        // A note begins with `#`, like the header.
         if (line[0] !== header[0]) yield { text: line, endsLine: true }
-        else if (++notes > most.notes) throw new BrokenSegment('it has too many times and leases')
+        else if (++noteCount > max.notes) throw new BrokenSegment('it has too many times and leases')
         else yield line.toString('latin1', 0, 80)
       }
-      const cut = chunk.lastIndexOf(opening)
-      if (cut >= begin) yield { text: withHeld(chunk.subarray(begin, cut)), endsLine: false }
-      const rest = chunk.subarray(Math.max(begin, cut))
+      // The line continues in the next chunk. Yield it up to the start of its last event, which may be incomplete.
+      const splitAt = chunk.lastIndexOf(eventOpening)
+      if (splitAt >= begin) yield { text: withHeld(chunk.subarray(begin, splitAt)), endsLine: false }
+      const rest = chunk.subarray(Math.max(begin, splitAt))
       held.push(rest)
       heldBytes += rest.length
-      if (heldBytes > most.eventBytes) throw new BrokenSegment('one of its events is too large')
+      if (heldBytes > max.eventBytes) throw new BrokenSegment('one of its events is too large')
     }
   } catch (error) {
     throw error instanceof BrokenSegment ? error : new BrokenSegment(`gzip: ${(error as Error).message}`)
@@ -92,6 +107,7 @@ async function* piecesOf(bytes: Buffer, most: typeof limits): AsyncGenerator<Pie
 
 const header = Buffer.from('#journal 1 ')
 
+/** Reads from the first line of a segment the revision after which it begins. */
 export function startIn(note: string): number | undefined {
   const after = /^#journal 1 [0-9a-f]{1,16} (\d{1,15})$/.exec(note)?.[1]
   return after === undefined ? undefined : Number(after)
@@ -107,22 +123,22 @@ export function leaseIn(note: string): [id: bigint, ttlS: number] | undefined {
   return id === undefined ? undefined : [BigInt.asIntN(64, BigInt(`0x${id}`)), Number(ttl)]
 }
 
-/** Keys and values are in base64, so they have no braces. */
+/** Finds the events by their braces. That is safe, because keys and values are in base64. */
 export function eventsIn(line: Buffer, endsLine = true): KeyEvent[] {
   const events: KeyEvent[] = []
-  // A watch that was ended in the middle of a line must not leave half a transaction.
-  if (endsLine && line.lastIndexOf(opening) > line.lastIndexOf(']'))
+  // Reject a line that the end of the watch has truncated, because it may have half a transaction.
+  if (endsLine && line.lastIndexOf(eventOpening) > line.lastIndexOf(']'))
     throw new BrokenSegment('one of its revisions is incomplete')
-  for (let at = line.indexOf(opening); at !== -1; at = line.indexOf(opening, at)) {
-    const begin = at + opening.length - 1
-    at = line.indexOf(closing, begin) + 1
-    if (at === 0) throw new BrokenSegment('one of its events is incomplete')
-    events.push(eventOf(line.toString('latin1', begin, at)))
+  for (let offset = line.indexOf(eventOpening); offset !== -1; offset = line.indexOf(eventOpening, offset)) {
+    const begin = offset + eventOpening.length - 1
+    offset = line.indexOf(closing, begin) + 1
+    if (offset === 0) throw new BrokenSegment('one of its events is incomplete')
+    events.push(eventOf(line.toString('latin1', begin, offset)))
   }
   return events
 }
 
-const opening = Buffer.from('"kv":{')
+const eventOpening = Buffer.from('"kv":{')
 const closing = '}'.charCodeAt(0)
 
 /** etcdctl leaves out the fields that are zero or empty. */
@@ -138,11 +154,12 @@ function eventOf(json: string): KeyEvent {
     if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value
     throw unreadable()
   }
-  // IDs exceed 2^53, so the parsed number has lost digits.
+  // Read the lease ID from the text: IDs exceed 2^53, so `JSON.parse` has lost digits.
   const digits = printed['lease'] === undefined ? '0' : /"lease":(-?\d{1,19})[,}]/.exec(json)?.[1]
   if (digits === undefined || BigInt(digits) !== BigInt.asIntN(64, BigInt(digits))) throw unreadable()
   const version = count('version')
   return {
+    // etcd gives a deleted key the version 0.
     type: version === 0 ? 'delete' : 'put',
     key: bytes('key'),
     value: bytes('value'),
@@ -153,7 +170,7 @@ function eventOf(json: string): KeyEvent {
   }
 }
 
-/** Nested values, or very many, would take far more memory than their text. */
+/** Parses only small, flat objects. Nested values, or very many, would take far more memory than their text. */
 function flatObjectIn(json: string): Record<string, unknown> {
   if (json.includes('[') || json.includes('{', 1) || json.split(',', 17).length > 16) throw unreadable()
   try {

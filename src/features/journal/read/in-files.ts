@@ -5,8 +5,9 @@ import { Journal } from './journal.ts'
 import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment } from './segment.ts'
 
 /**
- * The journal of a cluster among local files, which `copyWith` has made. `onBroken` gets the open and the unpacked
- * segments that cannot be used.
+ * Opens the journal of a cluster (the changes that its hosts save between backups) from local copies of its files, the
+ * segments, as the inventory's `backup.copyWith` makes them. `onBroken` is called for a damaged copy of a segment that
+ * was still growing, and for a segment that was unpacked.
  */
 export async function journalInFiles(
   files: readonly string[],
@@ -22,41 +23,48 @@ export async function journalInFiles(
     onBroken(unpacked, 'it was unpacked; fetch the segments again as they are, with the ending .gz')
   for (const file of files.filter((each) => each.endsWith('.journal.gz') && each.includes(`${clusterId}-`))) {
     const sizeBytes = (await stat(file).catch(() => undefined))?.size ?? 0
-    const segment = segmentOf(file, sizeBytes) ?? (await openSegment(file, sizeBytes, onBroken))
+    // The name of a finished segment describes it completely, so only a growing one must be read.
+    const segment = segmentOf(file, sizeBytes) ?? (await growingSegmentOf(file, sizeBytes, onBroken))
     if (segment?.clusterId === clusterId) segments.push(segment)
   }
   return new Journal(segments, {
-    bytes: ({ file }) => bytesOf(file),
+    bytes: ({ file }) => readSegmentFile(file),
     async notes(_, chosen, parse) {
-      const found = []
+      const parsed = []
       for (const segment of chosen)
-        for (const note of (await scan(segment.file)).notes) found.push(parse(note, segment))
-      return found.filter((each) => each !== undefined)
+        for (const note of (await scan(segment.file)).notes) parsed.push(parse(note, segment))
+      return parsed.filter((each) => each !== undefined)
     },
   })
 }
 
 /** Describes the copy of a segment that is still growing. Its name has no revisions, so they are read from the file. */
-async function openSegment(
+async function growingSegmentOf(
   file: string,
   sizeBytes: number,
   onBroken: (file: string, cause: string) => void,
 ): Promise<Segment | undefined> {
+  // A host copies its growing segment to the names `open-a` and `open-b` in turn.
   const [, clusterId, node] = /[-/]([0-9a-f]{1,16})-open-[ab]-([\w.-]{1,255})\.journal\.gz$/.exec(file) ?? []
   if (clusterId === undefined || node === undefined) return undefined
   const { notes, cause } = await scan(file)
-  const [after, marks] = [startIn(notes[0] ?? ''), notes.flatMap((note) => markIn(note) ?? [])]
-  const [first, last] = [marks[0], marks.at(-1)]
+  const after = startIn(notes[0] ?? '')
+  const marks = notes.flatMap((note) => markIn(note) ?? [])
+  const first = marks[0]
+  const last = marks.at(-1)
   if (cause !== undefined || last === undefined) onBroken(file, cause ?? 'it has no complete run')
   if (after === undefined || first === undefined || last === undefined || after > last.revision) return undefined
   return { file, node, clusterId, after, last: last.revision, fromMs: first.timeMs, toMs: last.timeMs, sizeBytes }
 }
 
-/** gzip has verified the changes of a run before its mark appears. */
+/**
+ * Reads the notes of a file (its lines with `#`) up to the first damage. Each run of the host's timer appends its
+ * changes and then a time mark, and gzip verifies these changes before the mark is read.
+ */
 async function scan(file: string): Promise<{ notes: string[]; cause?: string }> {
   const notes: string[] = []
   try {
-    for await (const note of notesIn(await bytesOf(file))) notes.push(note)
+    for await (const note of notesIn(await readSegmentFile(file))) notes.push(note)
     return { notes }
   } catch (error) {
     if (!(error instanceof BrokenSegment)) throw error
@@ -64,9 +72,9 @@ async function scan(file: string): Promise<{ notes: string[]; cause?: string }> 
   }
 }
 
-async function bytesOf(file: string): Promise<Buffer> {
+async function readSegmentFile(file: string): Promise<Buffer> {
   const facts = await stat(file).catch(unreadable)
-  // A pipe or a link to a device would never end.
+  // Reading a pipe, or a link to a device, would never end.
   if (!facts.isFile()) throw new BrokenSegment('it is no regular file')
   if (facts.size > mostSegmentBytes) throw new BrokenSegment('it is too large')
   return verified(file, await readFile(file).catch(unreadable))

@@ -7,7 +7,11 @@ import { leaseIn, markIn, revisionsIn } from './contents.ts'
 import { BrokenSegment, type Segment, type SegmentStore } from './segment.ts'
 import { spansOf, type Span } from './spans.ts'
 
-/** The merged segments of one cluster ID. */
+/**
+ * The changes of keys that the hosts have saved for one cluster ID, with which a restore reaches a moment between two
+ * backups. Each host saves them in files called segments. A segment has the revisions from `after + 1` to `last`, and
+ * notes: time marks, and the TTLs of leases. The segments of different hosts overlap, and this class merges them.
+ */
 export class Journal {
   readonly segments: readonly Segment[]
   /** The ranges of revisions without a gap, the oldest first. */
@@ -23,34 +27,35 @@ export class Journal {
     this.#store = store
   }
 
-  /** Reads the marks around a time or a range of revisions, or all. */
+  /** Reads the time marks (pairs of a time and a revision) near a time or a range of revisions, or all of them. */
   marks(near?: { timeMs: number } | Span): Promise<TimeMark[]> {
-    if (near === undefined) return this.#marks(this.segments)
+    if (near === undefined) return this.#marksIn(this.segments)
     if ('from' in near) {
-      // Revisions in a gap or after the last run have their nearest marks in the segments beside them.
+      // A range may begin or end in a gap, or after the newest segment. Widen it to the neighbouring segments, which
+      // have the nearest marks.
       const from = Math.min(near.from, (this.spans.findLast((span) => span.from <= near.from)?.to ?? Infinity) + 1)
       const to = Math.max(near.to, (this.spans.find((span) => span.to >= near.to)?.from ?? 0) - 1)
-      return this.#marks(this.#touching({ from, to }))
+      return this.#marksIn(this.#touching({ from, to }))
     }
-    const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((own) => {
-      // The times in names are rounded down to seconds.
-      const earlier = own
+    // For each host: the segments that cover the time, and the nearest one on each side.
+    const around = [...Map.groupBy(this.segments, ({ node }) => node).values()].flatMap((hostSegments) => {
+      // A segment's times come from its file name, where they are rounded down to seconds.
+      const earlier = hostSegments
         .filter(({ toMs }) => toMs + 1000 <= near.timeMs)
         .toSorted((a, b) => b.toMs - a.toMs || b.last - a.last)
-      const later = own.filter(({ fromMs }) => fromMs > near.timeMs).toSorted((a, b) => a.fromMs - b.fromMs)
-      const during = own.filter(({ fromMs, toMs }) => fromMs <= near.timeMs && toMs + 1000 > near.timeMs)
+      const later = hostSegments.filter(({ fromMs }) => fromMs > near.timeMs).toSorted((a, b) => a.fromMs - b.fromMs)
+      const during = hostSegments.filter(({ fromMs, toMs }) => fromMs <= near.timeMs && toMs + 1000 > near.timeMs)
       return [...earlier.slice(0, 1), ...during, ...later.slice(0, 1)]
     })
-    return this.#marks(around)
+    return this.#marksIn(around)
   }
 
   /**
-   * Yields the TTLs that any host has recorded during these revisions. It reads a few segments at a time, the oldest
-   * first.
+   * Yields the leases that any host has noted during these revisions. It reads 12 segments at a time, the oldest first.
    */
   async *leases(span: Span): AsyncGenerator<[id: bigint, ttlS: number][]> {
-    const left = this.#touching(span).toSorted((a, b) => a.fromMs - b.fromMs)
-    while (left.length > 0) yield await this.#store.notes('leases', left.splice(0, 12), leaseIn)
+    const remaining = this.#touching(span).toSorted((a, b) => a.fromMs - b.fromMs)
+    while (remaining.length > 0) yield await this.#store.notes('leases', remaining.splice(0, 12), leaseIn)
   }
 
   /**
@@ -64,6 +69,7 @@ export class Journal {
       if (lease !== undefined) onLease?.(...lease)
     }
     for (let reached = from - 1; reached < to;) {
+      // Among the intact segments with the next revision, take the one that reaches furthest.
       const [segment] = this.segments
         .filter((each) => each.after <= reached && reached < each.last && !broken.has(each))
         .toSorted((a, b) => b.last - a.last)
@@ -84,11 +90,13 @@ export class Journal {
     }
   }
 
+  /** The segments that overlap this range, or are directly beside it. */
   #touching({ from, to }: Span): Segment[] {
     return this.segments.filter(({ after, last }) => last >= from - 1 && after <= to)
   }
 
-  #marks(segments: readonly Segment[]): Promise<TimeMark[]> {
+  #marksIn(segments: readonly Segment[]): Promise<TimeMark[]> {
+    // Correct the times of a host whose clock is behind.
     return this.#store.notes('marks', segments, (note, { behindMs = 0 }) => {
       const mark = markIn(note)
       return mark && { ...mark, timeMs: mark.timeMs + behindMs }
@@ -101,7 +109,7 @@ export function notAskedText(hosts: readonly string[]): string {
   return hosts.length === 0 ? '' : `; ${hosts.join(', ')} could not be asked`
 }
 
-/** Each revision has at least one event. */
+/** Returns the last revision of the events. Throws if one is skipped, because each revision has at least one event. */
 function lastOf(events: readonly KeyEvent[], before: number): number {
   let last = before
   for (const { modRevision } of events) {

@@ -11,21 +11,26 @@ import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment, typ
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
 
-/** The journal on one host, of all cluster IDs. */
+/**
+ * The journal is the log of etcd's writes between backups, which the hosts save regularly in files called segments.
+ * This is the listing of one host. Each restore gives the cluster a new ID, so it may cover several cluster IDs.
+ */
 export interface HostJournal {
   host: string
   segments: Segment[]
-  /** By cluster ID: the revision of the newest good backup, and the last time at which all was copied. */
+  /** By cluster ID: the revision of the newest good backup. */
   backups: ReadonlyMap<string, number>
+  /** By cluster ID: the last time at which `backup.copyWith` had copied everything, in Unix seconds. */
   copiedS: ReadonlyMap<string, number>
-  /** The cause, if the last run has failed. */
+  /** The cause, if the host's last attempt to save the journal has failed. */
   failed?: string | undefined
+  /** The cause, if the journal could not be listed. */
   notListed?: string
 }
 
 /**
- * Lists the hosts that can be reached, and returns the journal for any cluster ID. Without `backup.journal`, it is
- * empty.
+ * Lists the segments on all hosts that can be reached, and returns a function that gives the journal of a cluster ID.
+ * Without `backup.journal` in the inventory, each journal is empty.
  */
 export async function openJournals(session: Context & Pick<Session, 'emit'>): Promise<(clusterId: string) => Journal> {
   const hosts = await readAndWarn(session)
@@ -43,7 +48,7 @@ export async function openJournals(session: Context & Pick<Session, 'emit'>): Pr
   return (clusterId) => new Journal(byCluster.get(clusterId) ?? [], storeOf(session), notAsked)
 }
 
-/** Warns about hosts whose journal cannot be listed. */
+/** Lists the segments of all hosts, and warns about hosts whose journal cannot be listed. */
 export async function readSegments(session: Context & Pick<Session, 'emit'>): Promise<Segment[]> {
   return (await readAndWarn(session)).flatMap(({ segments }) => segments)
 }
@@ -69,7 +74,7 @@ export function notListedText(cause: string): string {
 export function readHostJournals(context: Context): Promise<HostJournal[]> {
   const { cluster, connections, signal } = context
   if (cluster.backup?.journalS === undefined) return Promise.resolve([])
-  const script = { text: list, args: [cluster.backup.directory, journalUnit(cluster)] }
+  const script = { text: listScript, args: [cluster.backup.directory, journalUnit(cluster)] }
   const options = { what: 'list the journal', signal, timeoutMs: 30_000 }
   return Promise.all(
     connectedHosts(context).map(async (host) => {
@@ -102,14 +107,15 @@ export function asResult(signal: AbortSignal): (error: unknown) => { code: numbe
 }
 
 /**
- * Parses the output of list.sh. With a slow clock, a revision seems older than it is, so `--at` could choose one after
- * the mistake.
+ * Parses the output of list.sh, which was started at `askedMs`. Corrects the times if the host's clock is behind.
+ * Otherwise a revision would seem older than it is, and a restore to a time before a mistake could include that
+ * mistake.
  */
 export function parseListing(host: string, output: string, askedMs = 0): HostJournal {
   const behindMs = Math.max(0, askedMs - Number(/^clock (\d{13})$/m.exec(output)?.[1] ?? askedMs))
   const lines = (pattern: string): string[][] =>
     [...output.matchAll(new RegExp(`^${pattern}$`, 'gm'))].map((match) => match.slice(1))
-  const numbers = (kind: string) =>
+  const numbersByClusterId = (kind: string) =>
     new Map(lines(`${kind} ([0-9a-f]{1,16}) (\\d{1,15})`).map(([id = '', number]) => [id, Number(number)]))
   const segments = lines('segment (\\d{1,12}) ([0-9a-f][\\w.-]{1,254})').flatMap(
     ([size, name = '']) => segmentOf(name, Number(size)) ?? [],
@@ -125,12 +131,13 @@ export function parseListing(host: string, output: string, askedMs = 0): HostJou
       toMs: segment.toMs + behindMs,
       behindMs,
     })),
-    backups: numbers('backup'),
-    copiedS: numbers('copied'),
+    backups: numbersByClusterId('backup'),
+    copiedS: numbersByClusterId('copied'),
     failed: failed && cleanLine(failed),
   }
 }
 
+/** Reads segments from their hosts, with send.sh. */
 function storeOf({ cluster, connections, signal }: Context): SegmentStore {
   const send = (
     what: 'bytes' | 'marks' | 'leases',
@@ -138,6 +145,8 @@ function storeOf({ cluster, connections, signal }: Context): SegmentStore {
     all: readonly Segment[],
     stdoutTo?: (chunk: Uint8Array) => void,
   ) => {
+    // The newest segment is renamed whenever the host adds to it, so also pass the start of its name, which stays the
+    // same.
     const names = all.flatMap(({ clusterId, after, file }) => [`${clusterId}-${after}-`, file])
     const args = [`${cluster.backup?.directory}/${first.clusterId}/journal`, what, ...names]
     const options = {
@@ -146,7 +155,7 @@ function storeOf({ cluster, connections, signal }: Context): SegmentStore {
       timeoutMs: 60_000 + 1000 * all.length,
       ...(stdoutTo && { stdoutTo }),
     }
-    return runScript(hostOf(connections, first.node), { text: sending, args }, options).catch(asResult(signal))
+    return runScript(hostOf(connections, first.node), { text: sendScript, args }, options).catch(asResult(signal))
   }
   return {
     async bytes(segment) {
@@ -158,20 +167,21 @@ function storeOf({ cluster, connections, signal }: Context): SegmentStore {
       })
       if (code !== 0) throw new BrokenSegment(stderr.trim())
       const output = Buffer.concat(chunks)
+      // The first line has the file's present name, and the content follows.
       const end = output.subarray(0, 256).indexOf('\n')
       const name = output.toString('utf8', 0, Math.max(0, end))
       if (segmentOf(name, 0)?.after !== segment.after) throw new BrokenSegment('its host has sent another file')
       return verified(name, output.subarray(end + 1))
     },
     async notes(kind, segments, parse) {
-      const ofHosts = [...Map.groupBy(segments, ({ node }) => node).values()].map(async (own) => {
-        const [first] = own
-        return first ? (await send(kind, first, own)).stdout.split('\n').map((line) => parse(line, first)) : []
+      const byHost = [...Map.groupBy(segments, ({ node }) => node).values()].map(async (hostSegments) => {
+        const [first] = hostSegments
+        return first ? (await send(kind, first, hostSegments)).stdout.split('\n').map((line) => parse(line, first)) : []
       })
-      return (await Promise.all(ofHosts)).flat().filter((each) => each !== undefined)
+      return (await Promise.all(byHost)).flat().filter((each) => each !== undefined)
     },
   }
 }
 
-const list = shellFile(import.meta.url, './list.sh')
-const sending = shellFile(import.meta.url, './send.sh')
+const listScript = shellFile(import.meta.url, './list.sh')
+const sendScript = shellFile(import.meta.url, './send.sh')

@@ -8,7 +8,7 @@ export interface Span {
 
 type Covering = Pick<Segment, 'after' | 'last'>
 
-/** Merges the segments of all hosts. Between two spans is a gap. */
+/** Merges the journal files (segments) of all hosts into ranges of revisions. Between two spans is a gap. */
 export function spansOf(segments: readonly Covering[]): Span[] {
   const spans: Span[] = []
   for (const { after, last } of segments
@@ -21,7 +21,9 @@ export function spansOf(segments: readonly Covering[]): Span[] {
   return spans
 }
 
-/** The last revision to which the journal leads from data with this revision. */
+/**
+ * The last revision that a replay can reach from data at `revision`. That is `revision` itself if no span continues it.
+ */
 export function reachFrom(spans: readonly Span[], revision: number): number {
   return spans.find(({ from, to }) => from - 1 <= revision && revision < to)?.to ?? revision
 }

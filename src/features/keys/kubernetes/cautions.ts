@@ -1,14 +1,14 @@
 // What the user must do in Kubernetes after a restore.
 import { firstOf } from '../selection.ts'
 import { itemText, type Item } from './items.ts'
-import { shown } from './label.ts'
+import { printableName } from './label.ts'
 import { pluralOf } from './layout.ts'
 import { isRoutine } from './links.ts'
 import { isWorkload } from './order.ts'
 
 /**
- * Names the objects whose owners are all replaced, and the commands for them. The garbage collector notices no change
- * of a UID, so their Pods keep running beside the new ones.
+ * Lists the objects whose owners all get another UID, and the commands that replace these objects. The garbage
+ * collector does not notice a changed UID, so their Pods keep running beside the new ones.
  */
 export function disownedLines(replacedUids: ReadonlySet<string>, staying: readonly Item[]): string[] {
   const disowned = staying.filter(
@@ -19,8 +19,8 @@ export function disownedLines(replacedUids: ReadonlySet<string>, staying: readon
     (item) => isRoutine(item) && [item.namespace ?? '', item.name, pluralOf(item.resource)].every(isName),
   )
   const commands = [...Map.groupBy(replaceable, ({ namespace }) => namespace)].map(
-    ([namespace, own]) =>
-      `kubectl delete -n ${namespace} ${own.map(({ resource, name }) => `${pluralOf(resource)}/${name}`).join(' ')}`,
+    ([namespace, items]) =>
+      `kubectl delete -n ${namespace} ${items.map(({ resource, name }) => `${pluralOf(resource)}/${name}`).join(' ')}`,
   )
   return [
     `the owner of these objects gets its old UID, so they lose it, and Kubernetes may delete them at any time: ${firstOf(disowned.map(itemText), 10).join(', ')}`,
@@ -28,7 +28,7 @@ export function disownedLines(replacedUids: ReadonlySet<string>, staying: readon
   ]
 }
 
-/** `cancelled`: the objects whose mark is removed. */
+/** Warns of Pods that the kubelet may have stopped. `cancelled` has the objects whose deletion the restore cancels. */
 export function stoppedPods(cancelled: readonly Item[]): string[] {
   return cancelled
     .filter(({ object }) => object?.node)
@@ -38,7 +38,11 @@ export function stoppedPods(cancelled: readonly Item[]): string[] {
     )
 }
 
-/** Names the objects that keep their mark in a namespace to which a workload, and so maybe their controller, returns. */
+/**
+ * Lists the objects that stay marked for deletion (`deletionTimestamp`) in a namespace in which a workload is restored.
+ * That workload may be their controller, and finish the deletion. `staying` has the present objects that the restore
+ * does not write.
+ */
 export function stayingMarks(restored: readonly Item[], staying: readonly Item[]): string[] {
   const namespaces = new Set(restored.filter(isWorkload).map(({ namespace }) => namespace))
   const marked = staying.filter(
@@ -49,18 +53,21 @@ export function stayingMarks(restored: readonly Item[], staying: readonly Item[]
   return [`these objects stay marked, so a controller that comes back may finish their deletion: ${names}`]
 }
 
-/** Names the webhooks that may wait for a Pod that they reject themselves. `present`: those that are not restored. */
+/**
+ * Lists the admission webhooks that may deadlock, by rejecting the Pod that serves them. `present` has the webhook
+ * configurations that are not restored.
+ */
 export function blockingWebhooks(restored: readonly Item[], present: readonly Item[]): string[] {
   const namespaces = new Set(restored.filter(isWorkload).map(({ namespace }) => namespace))
   return [...restored, ...present].flatMap(({ resource, name, object }) => {
     const webhook = object?.podWebhooks?.find(({ namespace }) => namespaces.has(namespace))
     if (webhook === undefined) return []
     const command = `kubectl edit ${[resource, name].every(isName) ? `${resource}/${name}` : 'NAME'}`
-    return `the webhook ${shown(webhook.name)} rejects new Pods until its own Pod runs, maybe also that one; if so, set its failurePolicy to Ignore meanwhile: ${command}`
+    return `the webhook ${printableName(webhook.name)} rejects new Pods until its own Pod runs, maybe also that one; if so, set its failurePolicy to Ignore meanwhile: ${command}`
   })
 }
 
-/** Only such a text from etcd may become part of a command. */
+/** Whether a text from etcd is a valid Kubernetes name, and so safe in a suggested command. */
 function isName(text: string): boolean {
   return /^[a-z\d][a-z\d.-]{0,252}$/.test(text)
 }

@@ -17,6 +17,7 @@ export function namespaceEvents(events: readonly KeyEvent[]): NamespaceEvent[] {
     if (root === undefined || namespace === undefined) return []
     if (type === 'delete') return [{ root, namespace, revision, state: 'deleted', markedMs: undefined }]
     const { markedMs, hasConditions } = storedObject(value) ?? {}
+    // The value is encrypted, or is no Namespace.
     if (hasConditions === undefined) return []
     const state = markedMs === undefined ? 'active' : hasConditions ? 'emptying' : 'marked'
     return [{ root, namespace, revision, state, markedMs }]
@@ -32,6 +33,7 @@ export function deletionsIn(events: readonly NamespaceEvent[]): NamespaceEvent[]
   return events.filter(({ root, namespace, state, markedMs }) => {
     const earlierMs = marks.get(root + namespace)
     marks.set(root + namespace, markedMs)
+    // Keep a new mark, and the deletion of a key for which no mark was seen.
     return state === 'deleted' ? earlierMs === undefined : state !== 'active' && markedMs !== earlierMs
   })
 }

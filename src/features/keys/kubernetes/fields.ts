@@ -1,23 +1,27 @@
 import { decode } from 'cborg'
 
-import type { Message } from '#etcd/kv/protobuf.ts'
+import type { ProtobufMessage } from '#etcd/kv/protobuf.ts'
 
 /** Reads a field by its number in protobuf, or by its name in JSON. */
 type Field<T> = (number: number, name: string) => T
 
-export interface Fields {
+/**
+ * Reads the fields of a Kubernetes object in the same way, whether etcd stores it as protobuf, JSON or CBOR. For
+ * example, `part(1, 'metadata').text(1, 'name')` is its name. `part` and `parts` return nested objects.
+ */
+export interface ObjectFields {
   text: Field<string>
   texts: Field<string[]>
   number: Field<number>
   timeMs: Field<number | undefined>
   map: Field<Map<string, string>>
-  part: Field<Fields>
-  parts: Field<Fields[]>
-  /** A part whose fields JSON has in the enclosing object. */
-  inline: (number: number) => Fields
+  part: Field<ObjectFields>
+  parts: Field<ObjectFields[]>
+  /** A nested message in protobuf, whose fields JSON has directly in the enclosing object. */
+  inline: (number: number) => ObjectFields
 }
 
-export function inProtobuf(message: Message): Fields {
+export function inProtobuf(message: ProtobufMessage): ObjectFields {
   return {
     text: (field) => message.bytes(field).toString(),
     texts: (field) => message.texts(field),
@@ -33,7 +37,7 @@ export function inProtobuf(message: Message): Fields {
   }
 }
 
-export function inJson(json: unknown): Fields {
+export function inJson(json: unknown): ObjectFields {
   const recordOf = (value: unknown): Record<string, unknown> => (typeof value === 'object' ? { ...value } : {})
   const textOf = (value: unknown): string => (typeof value === 'string' ? value : '')
   const listOf = (value: unknown): unknown[] => (Array.isArray(value) ? value : [])
@@ -51,7 +55,7 @@ export function inJson(json: unknown): Fields {
 }
 
 /** A broken value has no fields. */
-export function inCbor(bytes: Buffer): Fields {
+export function inCbor(bytes: Buffer): ObjectFields {
   // Kubernetes stores all texts as bytes, also the names of fields.
   const asJson = (value: unknown): unknown => {
     if (value instanceof Uint8Array) return Buffer.from(value).toString()

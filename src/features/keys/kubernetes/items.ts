@@ -1,28 +1,32 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 
 import type { KeySpool } from '#etcd/kv/spool.ts'
-import { kindOf, objectText, shown, type KubernetesObject } from './label.ts'
-import { placeOf, type Place } from './layout.ts'
+import { kindOf, objectText, printableName, type KubernetesObject } from './label.ts'
+import { objectLocation, type ObjectLocation } from './layout.ts'
 import { encryptionOf, storedObject, type StoredObject } from './stored.ts'
 
-/** An object with its key. */
-export interface Item extends Place {
+/** A Kubernetes object with its etcd key. */
+export interface Item extends ObjectLocation {
   key: Buffer
   /** Undefined if the value is encrypted or unknown. */
   object: StoredObject | undefined
+  /** The prefix of an encrypted value, `k8s:enc:PROVIDER:VERSION:KEY:`. Empty if the value is not encrypted. */
   encryption: string
 }
 
-/** Returns undefined for the keys of other programs. */
+/**
+ * Returns undefined for the keys of other programs. `root` is kube-apiserver's `--etcd-prefix`, such as `/registry/`.
+ */
 export function itemOf(root: string, key: Buffer, value: Buffer | undefined): Item | undefined {
-  const place = placeOf(root, key)
-  if (place === undefined || value === undefined) return undefined
-  const [object, encryption] = [storedObject(value), encryptionOf(value)]
-  return object === undefined && encryption === '' ? undefined : { ...place, key, object, encryption }
+  const location = objectLocation(root, key)
+  if (location === undefined || value === undefined) return undefined
+  const object = storedObject(value)
+  const encryption = encryptionOf(value)
+  return object === undefined && encryption === '' ? undefined : { ...location, key, object, encryption }
 }
 
-/** The objects of a moment, except those with a lease, such as Events. */
-export async function itemsIn(
+/** The Kubernetes objects in a spool (a local copy of etcd's keys), except those with a lease, such as Events. */
+export async function readItems(
   root: string,
   spool: KeySpool,
   isWanted: (value: Buffer) => unknown = () => true,
@@ -31,7 +35,7 @@ export async function itemsIn(
   let count = 0
   for (const [name, spooled] of spool.index.keys) {
     if (spooled.hasLease || !name.startsWith(root)) continue
-    // Signals and the keep-alives of SSH need the event loop.
+    // Yield to the event loop, which signals and SSH keep-alives need.
     if (++count % 1000 === 0) await nextTurn()
     const value = spool.value(spooled)
     const item = isWanted(value) ? itemOf(root, Buffer.from(name, 'latin1'), value) : undefined
@@ -40,11 +44,12 @@ export async function itemsIn(
   return items
 }
 
+/** The kind, namespace and name of an object, safe to print. */
 export function identityOf({ resource, namespace, name, object }: Item): KubernetesObject {
   return {
-    kind: object === undefined ? kindOf(resource) : shown(object.kind),
-    namespace: namespace === undefined ? null : shown(namespace),
-    name: shown(name),
+    kind: object === undefined ? kindOf(resource) : printableName(object.kind),
+    namespace: namespace === undefined ? null : printableName(namespace),
+    name: printableName(name),
   }
 }
 

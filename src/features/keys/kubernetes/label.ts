@@ -1,9 +1,9 @@
 import { keyText } from '../key-text.ts'
-import { placeOf, pluralOf, stemOf, usualRoot } from './layout.ts'
+import { objectLocation, pluralOf, stemOf, defaultEtcdPrefix } from './layout.ts'
 import { storedObject, type StoredObject } from './stored.ts'
 
 export interface KubernetesObject {
-  /** Such as `ConfigMap`. If the value is encrypted or not at hand, the resource in the key, such as `secrets`. */
+  /** Such as `ConfigMap`. If the value is encrypted or unavailable, the resource in the key, such as `secrets`. */
   kind: string
   namespace: string | null
   name: string
@@ -13,27 +13,31 @@ export interface KubernetesObject {
 export function kubernetesObject(
   key: Buffer,
   value?: Buffer | StoredObject,
-  root = usualRoot,
+  root = defaultEtcdPrefix,
 ): KubernetesObject | undefined {
   const { kind, namespace, name } = (Buffer.isBuffer(value) ? storedObject(value) : value) ?? inKey(root, key) ?? {}
   if (!kind || !name) return undefined
-  return { kind: shown(kind), namespace: namespace ? shown(namespace) : null, name: shown(name) }
+  return {
+    kind: printableName(kind),
+    namespace: namespace ? printableName(namespace) : null,
+    name: printableName(name),
+  }
 }
 
 /** Makes a name from an object safe to print. */
-export function shown(text: string): string {
+export function printableName(text: string): string {
   return keyText(Buffer.from(text.slice(0, 253)))
 }
 
 /** The key, and for Kubernetes also `(ConfigMap default/settings)`. */
-export function labelOf(key: string, object: KubernetesObject | null | undefined): string {
+export function keyLabel(key: string, object: KubernetesObject | null | undefined): string {
   return object ? `${key} (${objectText(object)})` : key
 }
 
-/** The kind of an object whose value is not at hand. For an unknown kind, the plural in its key. */
+/** Derives the kind from the resource in a key, for an object without a readable value. Falls back to the plural. */
 export function kindOf(resource: string): string {
   const plural = pluralOf(resource)
-  return usualKinds.get(stemOf(plural)) ?? shown(plural)
+  return usualKinds.get(stemOf(plural)) ?? printableName(plural)
 }
 
 /** Counts kinds, the most frequent first: `12 Job`. */
@@ -57,9 +61,9 @@ const usualKinds = new Map(
 )
 
 function inKey(root: string, key: Buffer): KubernetesObject | undefined {
-  const place = placeOf(root, key)
-  if (place === undefined) return undefined
-  const { resource, namespace = null, name } = place
+  const location = objectLocation(root, key)
+  if (location === undefined) return undefined
+  const { resource, namespace = null, name } = location
   const kind = /^[a-z][a-z\d-]*$/.exec(pluralOf(resource))?.[0] ?? ''
   return { kind, namespace, name: Buffer.from(name, 'latin1').toString() }
 }

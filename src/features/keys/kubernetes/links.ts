@@ -1,12 +1,15 @@
-// Which deletion causes which. An object offers IDs, and depends on the IDs of others.
+// Works out which deletion in Kubernetes causes which. An `Item` is the key of one object, with its decoded `object`
+// unless the value is encrypted or unknown. Each item has IDs that are made up here, such as `uid …` or `namespace …`
+// (`idsOf`). It is deleted together with any item that has one of the IDs in its `causesOf`.
 import type { Item } from './items.ts'
-import { definitionOf, definitions, pluralOf, stemOf } from './layout.ts'
+import { definitionOf, crdResource, pluralOf, stemOf } from './layout.ts'
 import type { Reference } from './stored.ts'
 
-/** The IDs of all that takes this object with it. */
+/** The IDs of the objects whose deletion also deletes this one. */
 export function causesOf(item: Item): string[] {
   const { resource, namespace = '', name, object } = item
-  const [definition, release] = [definitionOf(resource), object?.release || recordedRelease(item)]
+  const definition = definitionOf(resource)
+  const release = object?.release || recordedRelease(item)
   return [
     namespace && `namespace ${namespace}`,
     definition && `definition ${definition}`,
@@ -23,8 +26,8 @@ export function causesOf(item: Item): string[] {
 }
 
 /**
- * The IDs by which other objects depend on this one. `isUninstall`: Helm has marked it, if it is the record of a
- * release. The mere deletion of a record deletes nothing else.
+ * The IDs by which other objects depend on this one. An object that `isOrphaning` leaves the objects that it owns.
+ * Helm's Secret of a release takes the release with it only if it is deleted by an uninstall (`isUninstall`).
  */
 export function idsOf(item: Item, isUninstall: boolean): string[] {
   const { resource, namespace = '', name, object } = item
@@ -32,7 +35,8 @@ export function idsOf(item: Item, isUninstall: boolean): string[] {
   return [
     object === undefined ? nameId(pluralOf(resource), namespace, name) : !object.isOrphaning && `uid ${object.uid}`,
     resource === 'namespaces' && `namespace ${name}`,
-    resource === definitions && `definition ${name}`,
+    resource === crdResource && `definition ${name}`,
+    // Kubernetes stores Nodes below `minions`, their former name.
     resource === 'minions' && `node ${name}`,
     resource === 'services/specs' && `service ${namespace}/${name}`,
     ...(object?.allocated ?? []).map((address) => `address ${address}`),
@@ -53,14 +57,15 @@ export function withDependents<T extends Item>(
       dependents.get(id)?.push(item)
     }
   const all = new Set(deleted)
+  // The loop also visits the items that it adds.
   for (const item of all)
     for (const id of idsOf(item, isUninstall(item))) for (const each of dependents.get(id) ?? []) all.add(each)
   return all
 }
 
 /**
- * Finds the objects that the garbage collector is about to delete, because each of their owners is marked or gone.
- * `isComplete`: the items include all owners of the kinds that they have.
+ * Finds the objects that the garbage collector is about to delete, because each of their owners is deleted or marked
+ * for deletion. `isComplete` says that `items` has all existing objects of its kinds, so a missing owner is deleted.
  */
 export function losingOwners(items: readonly Item[], isComplete: boolean): Set<Item> {
   const byId = new Map(
@@ -69,33 +74,34 @@ export function losingOwners(items: readonly Item[], isComplete: boolean): Set<I
       return [object?.uid ?? nameId(pluralOf(resource), namespace, name), item]
     }),
   )
-  // An owner of another kind may be outside of the selected keys, or of etcd.
-  const kinds = new Set(
+  // A missing owner proves nothing if `items` lacks its kind: it may be outside of the selected keys, or of etcd.
+  const coveredKinds = new Set(
     items.flatMap(({ resource, name }) =>
-      resource === 'namespaces' ? [] : stemOf(resource === definitions ? name.replace(/\..*/, '') : pluralOf(resource)),
+      resource === 'namespaces' ? [] : stemOf(resource === crdResource ? name.replace(/\..*/, '') : pluralOf(resource)),
     ),
   )
   const losing = new Set<Item>()
-  const isLost = ({ namespace = '' }: Item, { uid, kind, name }: Reference): boolean => {
+  const isOwnerLost = ({ namespace = '' }: Item, { uid, kind, name }: Reference): boolean => {
     const owner = byId.get(uid) ?? byId.get(nameId(kind, namespace, name)) ?? byId.get(nameId(kind, '', name))
-    if (owner === undefined) return isComplete && kinds.has(stemOf(kind))
+    if (owner === undefined) return isComplete && coveredKinds.has(stemOf(kind))
     return losing.has(owner) || (owner.object?.markedMs !== undefined && !owner.object.isOrphaning)
   }
+  // Repeat until a pass adds nothing, because an owner may itself lose its owners.
   for (let count = -1; count < losing.size;) {
     count = losing.size
     for (const item of items)
-      if (item.object?.owners.length && item.object.owners.every((owner) => isLost(item, owner))) losing.add(item)
+      if (item.object?.owners.length && item.object.owners.every((owner) => isOwnerLost(item, owner))) losing.add(item)
   }
   return losing
 }
 
-/** The release of a Secret in which Helm records it, as `NAMESPACE/NAME`. */
+/** If the item is a Secret in which Helm records a release, returns that release as `NAMESPACE/NAME`. */
 export function recordedRelease({ resource, namespace, name }: Item): string | undefined {
   const release = resource === 'secrets' ? /^sh\.helm\.release\.v1\.(.+)\.v\d+$/.exec(name)?.[1] : undefined
   return release && `${namespace}/${release}`
 }
 
-/** True for objects that controllers delete all the time, such as the Pods of a rollout. Such a deletion is no action. */
+/** True for objects that controllers delete all the time, such as the Pods of a rollout. No user has deleted these. */
 export function isRoutine({ resource, object }: Item): boolean {
   if (bookkeeping.has(resource) || object?.isAutomatic === true) return true
   if (object === undefined) return usuallyOwned.has(resource)
@@ -103,6 +109,7 @@ export function isRoutine({ resource, object }: Item): boolean {
   return object.owners.some(({ kind }) => isReplaceable || kind === 'Pod')
 }
 
+/** Resources that Kubernetes writes all the time. */
 export const heartbeatResources: ReadonlySet<string> = new Set(['events', 'leases', 'masterleases'])
 
 const usuallyOwned = new Set(['replicasets', 'controllerrevisions', 'endpointslices'])
@@ -114,7 +121,7 @@ const bookkeeping = new Set([
   'certificatesigningrequests',
 ])
 
-/** For an owner whose value is encrypted or unknown. */
+/** An ID by kind and name, for an owner whose UID is encrypted or unknown. */
 function nameId(kindOrPlural: string, namespace: string, name: string): string {
   return `name ${stemOf(kindOrPlural)} ${namespace}/${name}`
 }

@@ -1,36 +1,41 @@
 import type { KeySpool } from '#etcd/kv/spool.ts'
 import { firstOf } from '../selection.ts'
 import { itemOf, itemText } from './items.ts'
-import { containersOf, placeOf } from './layout.ts'
+import { containersOf, objectLocation } from './layout.ts'
 import { recordedRelease } from './links.ts'
 import { encryptionOf, gainsMark } from './stored.ts'
 
-/** True if the object of a key has got its mark for deletion between two states. */
+/** True if the object of a key has got its mark for deletion (`deletionTimestamp`) between two states. */
 export function isMarkedSince(root: string, key: Buffer, before: KeySpool, after: KeySpool): boolean {
-  const gains = (each: Buffer): boolean => {
-    const [earlier, later] = [before.valueOfKey(each), after.valueOfKey(each)]
+  const hasGainedMark = (each: Buffer): boolean => {
+    const earlier = before.valueOfKey(each)
+    const later = after.valueOfKey(each)
     return earlier !== undefined && later !== undefined && gainsMark(earlier, later)
   }
-  const [place, value] = [placeOf(root, key), after.valueOfKey(key)]
-  if (place === undefined || value === undefined || encryptionOf(value) === '') return gains(key)
-  // Encryption hides the mark, but little else changes an object while its namespace or CRD is being deleted.
-  return before.get(key)?.modRevision !== after.get(key)?.modRevision && containersOf(root, place).some(gains)
+  const location = objectLocation(root, key)
+  const value = after.valueOfKey(key)
+  if (location === undefined || value === undefined || encryptionOf(value) === '') return hasGainedMark(key)
+  // Encryption hides the mark. Assume one if the value has changed while its namespace or CRD is being deleted.
+  return (
+    before.get(key)?.modRevision !== after.get(key)?.modRevision && containersOf(root, location).some(hasGainedMark)
+  )
 }
 
 /**
  * Names the deleted, encrypted objects whose last write before `revision` may be their mark. An earlier value is not
  * chosen automatically, because that would silently lose the write if it was an ordinary one.
  */
-export function hiddenMarks(root: string, old: KeySpool, revision: number, now: KeySpool): string[] {
+export function hiddenMarks(root: string, pastSpool: KeySpool, revision: number, presentSpool: KeySpool): string[] {
   const isDeleted = (key: Buffer): boolean =>
-    old.get(key) !== undefined && (now.get(key) === undefined || isMarkedSince(root, key, old, now))
-  const suspects = [...old.index.keys]
-    .filter(([name, { modRevision }]) => revision - modRevision < recentRevisions && !now.index.keys.has(name))
+    pastSpool.get(key) !== undefined &&
+    (presentSpool.get(key) === undefined || isMarkedSince(root, key, pastSpool, presentSpool))
+  const suspects = [...pastSpool.index.keys]
+    .filter(([name, { modRevision }]) => revision - modRevision < recentRevisions && !presentSpool.index.keys.has(name))
     .toSorted(([, a], [, b]) => b.modRevision - a.modRevision)
     .flatMap(([name, spooled]) => {
-      const value = old.value(spooled)
+      const value = pastSpool.value(spooled)
       const item = encryptionOf(value) === '' ? undefined : itemOf(root, Buffer.from(name, 'latin1'), value)
-      // `keys log` finds the mark of Helm, and that of a namespace or CRD precedes those of its objects.
+      // Two cases need no warning: `keys log` finds Helm's mark, and a namespace or CRD is marked before its objects.
       if (item === undefined || recordedRelease(item) !== undefined || containersOf(root, item).some(isDeleted))
         return []
       return `${itemText(item)} (--revision ${spooled.modRevision - 1})`
@@ -41,4 +46,5 @@ export function hiddenMarks(root: string, old: KeySpool, revision: number, now: 
   ]
 }
 
+/** Only a write this close before the restored revision is suspected of being a mark. */
 const recentRevisions = 1000

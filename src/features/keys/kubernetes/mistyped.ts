@@ -5,8 +5,8 @@ import type { NamespaceEvent } from './deletions.ts'
 import { keyAt, namespaceName } from './layout.ts'
 
 /**
- * Returns advice if the namespace neither exists nor is in the events. It is never a command to paste, as a guess must
- * not restore another namespace.
+ * Returns advice if the namespace neither exists nor is in the events. The advice is never a command to paste, because
+ * a wrong guess would restore another namespace.
  */
 export async function mistypedAdvice(
   { root, member }: Pick<KeySearch, 'root' | 'member'>,

@@ -3,18 +3,24 @@ import { suggest } from '#base/suggest.ts'
 import { isInRange, isInSet, prefixRange } from '#etcd/kv/model.ts'
 import { spanText, timeText } from '#etcd/moment.ts'
 import { reachFrom, timeOfEnd } from '#features/journal/api.ts'
-import { atRevision, findPast, sourceText, type Past } from '#features/past/api.ts'
-import { readLog, usualRevisions } from '../log/read.ts'
-import type { KeySearch, Selection, Target } from '../selection.ts'
+import { atRevision, findPast, pastSourceText, type Past } from '#features/past/api.ts'
+import { readLog, defaultSearchedRevisions } from '../log/read.ts'
+import type { KeySearch, Selection, RestoreTarget } from '../selection.ts'
 import { deletionsIn, namespaceEvents, type NamespaceEvent } from './deletions.ts'
 import { keyAt, namespaceName } from './layout.ts'
 import { mistypedAdvice } from './mistyped.ts'
 import { storedObject } from './stored.ts'
 
-export async function findTarget(search: KeySearch, target: Target): Promise<Past> {
-  if (target.kind === 'deletion') return beforeDeletion(search, target.namespace)
+/**
+ * Reads the past keys that the user wants. For `--namespace` without a moment, that is the state just before the
+ * namespace was marked for deletion (got its `deletionTimestamp`). The sources are etcd's history, the backups, and the
+ * journal, in which the hosts save all changes between backups.
+ */
+export async function findTarget(search: KeySearch, target: RestoreTarget): Promise<Past> {
+  if (target.kind === 'deletion') return readBeforeDeletion(search, target.namespace)
   const past = await findPast(search, target)
   if (target.kind !== 'from' || target.revision !== undefined) return past
+  // If the backup has the namespace as Terminating, go back to before its mark, within the same backup.
   const revision = beforeMarkIn(search, past)
   return revision === undefined ? past : findPast(search, { ...target, revision })
 }
@@ -31,50 +37,63 @@ export async function terminatingNamespaces(search: Selection & Pick<KeySearch, 
   return names.filter((name) => namespaceName.test(name))
 }
 
-async function beforeDeletion(search: KeySearch, namespace: string): Promise<Past> {
+/** Searches backwards for the last deletion of the namespace, and reads the state before it. */
+async function readBeforeDeletion(search: KeySearch, namespace: string): Promise<Past> {
   const { session, member } = search
-  const state = await presentState(search, namespace)
+  const state = await readPresentState(search, namespace)
   if (state === 'active' || state === 'encrypted') throw await existsError(search, namespace)
-  let [upTo, spans] = [Infinity, 0]
+  // The newest revision that can still have the namespace as active.
+  let upTo = Infinity
+  let spansSearched = 0
   let advice: string | undefined
   for await (const { events, ofAll, unknownTo } of searchBack(search, namespace, member.revision)) {
     advice = events.length === 0 ? await mistypedAdvice(search, namespace, ofAll) : undefined
-    if (spans++ === 0 && events.length === 0)
+    if (spansSearched++ === 0 && events.length === 0)
       session.emit({
         type: 'note',
-        message: `no recent change is of the namespace ${namespace}, so all older data is searched; ${advice ?? checkName}`,
+        message: `no recent change is of the namespace ${namespace}, so all older data is searched; ${advice ?? checkNameAdvice}`,
         lines: [],
       })
-    // The namespace is gone or marked, so its latest deletion is among the unknown revisions.
+    // The last known event shows the namespace as active, but it is deleted or marked now. So its deletion is in
+    // revisions that no source has.
     if (events.at(-1)?.state === 'active') break
-    const [latest, ...earlier] = deletionsIn(events).toReversed()
-    if (latest === undefined || latest.revision > upTo) continue
-    upTo = latest.revision - 1
+    const [lastDeletion, ...earlierDeletions] = deletionsIn(events).toReversed()
+    if (lastDeletion === undefined || lastDeletion.revision > upTo) continue
+    upTo = lastDeletion.revision - 1
     const past = await atRevision(search, upTo)
     if (past === undefined) break
     if (!isActive(search, namespace, past)) continue
-    const lines = earlier
+    const lines = earlierDeletions
       .slice(0, 10)
       .map((each) => `  it was also deleted at ${whenText(each)}; for that, add --revision ${each.revision - 1}`)
-    if (unknownTo > latest.revision)
+    if (unknownTo > lastDeletion.revision)
       lines.push(`  some revisions up to ${unknownTo} are compacted, so a later deletion would be unknown`)
     session.emit({
       type: 'note',
-      message: `the deletion of the namespace ${namespace} began at ${whenText(latest)}`,
+      message: `the deletion of the namespace ${namespace} began at ${whenText(lastDeletion)}`,
       lines,
     })
     return past
   }
-  return lastSaved(search, namespace, upTo, advice)
+  return readFromLastBackup(search, namespace, upTo, advice)
 }
 
-const checkName = "check the name, and add kube-apiserver's --etcd-prefix if it has one"
+const checkNameAdvice = "check the name, and add kube-apiserver's --etcd-prefix if it has one"
 
-/** Tries each backup, the newest first, with as much of the journal as continues it. */
-async function lastSaved(search: KeySearch, namespace: string, upTo: number, advice = checkName): Promise<Past> {
+/**
+ * The fallback if the state just before the deletion is lost. Takes the newest backup that has the namespace, and
+ * replays the journal from there as far as it goes. Skips states after the revision `upTo`.
+ */
+async function readFromLastBackup(
+  search: KeySearch,
+  namespace: string,
+  upTo: number,
+  advice = checkNameAdvice,
+): Promise<Past> {
   const timeline = await search.member.timeline()
   const tried = new Set<number>()
-  for (const { backups, journal } of timeline.line)
+  // `lineage` has this cluster and those that it was restored from.
+  for (const { backups, journal } of timeline.lineage)
     for (const backup of backups) {
       const revision = reachFrom(journal.spans, backup.revision)
       if (revision > upTo || tried.has(revision)) continue
@@ -83,33 +102,33 @@ async function lastSaved(search: KeySearch, namespace: string, upTo: number, adv
       if (past === undefined) continue
       if (!isActive(search, namespace, past)) {
         const beforeMark = beforeMarkIn(search, past)
-        const exact = beforeMark === undefined ? undefined : await atRevision(search, beforeMark)
-        if (exact === undefined) continue
+        const stateBeforeMark = beforeMark === undefined ? undefined : await atRevision(search, beforeMark)
+        if (stateBeforeMark === undefined) continue
         const message = `the deletion is in the history of the backup ${backup.name}, which is ${spanText(Date.now() - Date.parse(backup.time))} old`
         search.session.emit({ type: 'note', message, lines: [] })
-        return exact
+        return stateBeforeMark
       }
       const timeMs = timeOfEnd(journal.segments, revision) ?? Date.parse(backup.time)
       search.session.emit({
         type: 'warning',
         code: 'namespace-from-backup',
-        message: `the state just before the deletion is compacted, so this is ${sourceText(past.source)}: it is ${spanText(Date.now() - timeMs)} old (${timeText(timeMs)}), and lacks later changes${timeline.doubt}`,
+        message: `the state just before the deletion is compacted, so this is ${pastSourceText(past.source)}: it is ${spanText(Date.now() - timeMs)} old (${timeText(timeMs)}), and lacks later changes${timeline.unreadHostsText}`,
       })
       return past
     }
   throw new DeployError({
     code: 'namespace-not-found',
-    message: `neither etcd's history nor a backup or the journal has the namespace ${namespace} before a deletion${timeline.doubt}`,
+    message: `neither etcd's history nor a backup or the journal has the namespace ${namespace} before a deletion${timeline.unreadHostsText}`,
     next: [advice, 'if you have a snapshot, add --from FILE'],
   })
 }
 
-/** A snapshot that was saved soon after the deletion still has the state before it. */
+/** The revision before the namespace was marked, if the snapshot's own history still has it. */
 function beforeMarkIn({ root, namespace }: KeySearch, { spool }: Past): number | undefined {
-  const trace = namespace === undefined ? [] : spool.versions(keyAt(root, `namespaces/${namespace}`))
-  const active = trace.findLastIndex((version) => stateOf(spool.value(version)) === 'active')
-  const mark = active === -1 ? undefined : trace[active + 1]
-  return mark && mark.modRevision - 1
+  const versions = namespace === undefined ? [] : spool.versions(keyAt(root, `namespaces/${namespace}`))
+  const lastActiveIndex = versions.findLastIndex((version) => stateOf(spool.value(version)) === 'active')
+  const markedVersion = lastActiveIndex === -1 ? undefined : versions[lastActiveIndex + 1]
+  return markedVersion && markedVersion.modRevision - 1
 }
 
 async function existsError(search: KeySearch, namespace: string): Promise<DeployError> {
@@ -149,19 +168,23 @@ async function searchOnce(search: KeySearch, namespace: string, to: number): Pro
 }
 
 interface Searched {
+  /** The events of the wanted namespace, the oldest first. */
   events: NamespaceEvent[]
-  /** The events of all namespaces. */
+  /** The events of all namespaces, for advice if the name is mistyped. */
   ofAll: NamespaceEvent[]
-  /** The last revision that no source has. */
+  /** The last revision that no source has, or 0 if none is missing. */
   unknownTo: number
 }
 
-/** Reads ever longer and earlier spans. After each, yields all that it has found so far. */
+/**
+ * Searches the history backwards from `newest` for changes of namespaces, in spans of revisions that double in length.
+ * After each span, yields all that it has found so far.
+ */
 async function* searchBack(search: KeySearch, namespace: string, newest: number): AsyncGenerator<Searched, undefined> {
   const timeline = await search.member.timeline()
   const ofAll: NamespaceEvent[] = []
   let unknownTo = 0
-  for (let [to, count] = [newest, usualRevisions]; to > 1; count *= 2) {
+  for (let [to, count] = [newest, defaultSearchedRevisions]; to > 1; count *= 2) {
     const span = timeline.lastRevisions(count, to)
     const missing = await readLog(search, span, (all) => {
       for (const event of namespaceEvents(all)) ofAll.push(event)
@@ -176,6 +199,7 @@ async function* searchBack(search: KeySearch, namespace: string, newest: number)
 
 type State = 'absent' | 'encrypted' | 'active' | 'terminating'
 
+/** Throws if the namespace's value is encrypted, which hides whether it is marked. */
 function isActive(search: KeySearch, namespace: string, past: Past): boolean {
   const state = pastState(search, namespace, past)
   if (state !== 'encrypted') return state === 'active'
@@ -186,7 +210,7 @@ function pastState({ root }: KeySearch, namespace: string, { spool }: Past): Sta
   return stateOf(spool.valueOfKey(keyAt(root, `namespaces/${namespace}`)))
 }
 
-async function presentState({ root, member }: KeySearch, namespace: string): Promise<State> {
+async function readPresentState({ root, member }: KeySearch, namespace: string): Promise<State> {
   return stateOf((await member.kv.range({ key: keyAt(root, `namespaces/${namespace}`) })).kvs[0]?.value)
 }
 

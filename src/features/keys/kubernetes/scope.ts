@@ -1,86 +1,111 @@
-// Which keys a deletion has reached, and which it may still reach.
+// Finds the keys that a deletion in Kubernetes has removed, and those that it may still remove. Kubernetes first
+// "marks" an object with a `deletionTimestamp`. The deletion then spreads to its dependents, and from a "container" (a
+// namespace or a CRD) to the objects in it. A spool is a temporary file with the keys of one revision.
 import { isInRange } from '#etcd/kv/model.ts'
 import type { KeySpool } from '#etcd/kv/spool.ts'
 import { firstOf, type Selection } from '../selection.ts'
-import { itemOf, itemsIn, itemText, type Item } from './items.ts'
+import { itemOf, readItems, itemText, type Item } from './items.ts'
 import { containersOf, keyAt } from './layout.ts'
 import { isRoutine, losingOwners, recordedRelease, withDependents } from './links.ts'
 import { isMarkedSince } from './marks.ts'
 import { haveOtherUids, isMarked, markedObject } from './stored.ts'
 
 /**
- * Drops all keys from `old` but those whose deletion has begun between it and the state `later`, and those that go with
- * them. Returns the cautions.
+ * For `keys restore --until`, which undoes only the deletions that began between the past state and a `later` one.
+ * Reduces `pastSpool`, the keys to restore, to these objects and their dependents. Returns cautions for the user.
  */
-export async function keepOnlyDeleted({ root, range }: Selection, old: KeySpool, later: KeySpool): Promise<string[]> {
-  const items = await itemsIn(root, old)
-  const isGone = (item: Item): boolean => {
-    const [before, after] = [old.valueOfKey(item.key), later.valueOfKey(item.key)]
+export async function keepOnlyDeleted(
+  { root, range }: Selection,
+  pastSpool: KeySpool,
+  later: KeySpool,
+): Promise<string[]> {
+  const items = await readItems(root, pastSpool)
+  const isDeletedLater = (item: Item): boolean => {
+    const before = pastSpool.valueOfKey(item.key)
+    const after = later.valueOfKey(item.key)
     if (before === undefined || after === undefined) return true
     if (before.equals(after)) return false
-    // An encrypted record of Helm shows no mark. If it stays, it only counts as changed.
+    // Helm's Secret of a release may be encrypted, which hides its mark. So count any change as the start of its
+    // deletion. If the Secret still exists, the restore treats it as merely changed.
     if (item.object === undefined && recordedRelease(item) !== undefined) return true
-    return haveOtherUids(before, after) || isMarkedSince(root, item.key, old, later)
+    return haveOtherUids(before, after) || isMarkedSince(root, item.key, pastSpool, later)
   }
-  const marked = new Set(items.filter(({ object }) => object?.markedMs !== undefined).map(nameOf))
-  const unmarked = items.filter((item) => !marked.has(nameOf(item)))
-  const living = unmarked.filter((item) => !containersOf(root, item).some((key) => marked.has(key.toString('latin1'))))
-  const losing = losingOwners(items, isInRange(range, keyAt(root, '')))
-  const gone = new Set(unmarked.filter((item) => !isRoutine(item) && isGone(item)).map(nameOf))
-  const causes = new Set(living.filter((item) => gone.has(nameOf(item)) && !losing.has(item)).map(nameOf))
-  const linked = living.map((item) => withLaterLinks(root, item, old, later))
-  const kept = new Set(
+  // Leave out what was already being deleted in the past state: by its own mark, or through its namespace, CRD or
+  // owners.
+  const markedInPast = new Set(items.filter(({ object }) => object?.markedMs !== undefined).map(nameOf))
+  const unmarked = items.filter((item) => !markedInPast.has(nameOf(item)))
+  const inLiveContainers = unmarked.filter(
+    (item) => !containersOf(root, item).some((key) => markedInPast.has(key.toString('latin1'))),
+  )
+  const losingOwnersAlready = losingOwners(items, isInRange(range, keyAt(root, '')))
+  // "Routine" objects are those that controllers delete all the time, such as the Pods of a rollout.
+  const deletedLater = new Set(unmarked.filter((item) => !isRoutine(item) && isDeletedLater(item)).map(nameOf))
+  const deletedDirectly = new Set(
+    inLiveContainers.filter((item) => deletedLater.has(nameOf(item)) && !losingOwnersAlready.has(item)).map(nameOf),
+  )
+  const withLinks = inLiveContainers.map((item) => withLaterLinks(root, item, pastSpool, later))
+  const toRestore = new Set(
     [
       ...withDependents(
-        linked.filter((item) => causes.has(nameOf(item))),
-        linked,
-        (item) => later.get(item.key) !== undefined && gone.has(nameOf(item)),
+        withLinks.filter((item) => deletedDirectly.has(nameOf(item))),
+        withLinks,
+        (item) => later.get(item.key) !== undefined && deletedLater.has(nameOf(item)),
       ),
     ].map(nameOf),
   )
-  const objects = new Set(items.map(nameOf))
-  for (const name of old.index.keys.keys())
-    if (objects.has(name) ? !kept.has(name) : later.index.keys.has(name)) old.index.keys.delete(name)
-  const earlier = unmarked.filter((item) => gone.has(nameOf(item)) && !kept.has(nameOf(item))).map(itemText)
-  if (earlier.length === 0) return []
+  const objectNames = new Set(items.map(nameOf))
+  // A key that is no Kubernetes object is restored only if it is missing in the later state.
+  for (const name of pastSpool.index.keys.keys())
+    if (objectNames.has(name) ? !toRestore.has(name) : later.index.keys.has(name)) pastSpool.index.keys.delete(name)
+  const stayDeleted = unmarked
+    .filter((item) => deletedLater.has(nameOf(item)) && !toRestore.has(nameOf(item)))
+    .map(itemText)
+  if (stayDeleted.length === 0) return []
   return [
-    `these objects stay deleted, because the deletion of their namespace, CRD or owner began earlier: ${firstOf(earlier, 5).join(', ')}`,
+    `these objects stay deleted, because the deletion of their namespace, CRD or owner began earlier: ${firstOf(stayDeleted, 5).join(', ')}`,
   ]
 }
 
-/** The later state shows whether an object still has its owners, and whether it takes its own dependents with it. */
-function withLaterLinks(root: string, item: Item, old: KeySpool, later: KeySpool): Item {
-  if (old.get(item.key)?.modRevision === later.get(item.key)?.modRevision) return item
+/**
+ * Prefers the later state of an object, which shows whether it still has its owners, and whether it orphans its
+ * dependents.
+ */
+function withLaterLinks(root: string, item: Item, pastSpool: KeySpool, later: KeySpool): Item {
+  if (pastSpool.get(item.key)?.modRevision === later.get(item.key)?.modRevision) return item
   const changed = itemOf(root, item.key, later.valueOfKey(item.key))
   return changed !== undefined && changed.object?.uid === item.object?.uid ? changed : item
 }
 
-/** The keys of the past that still exist. */
+/** The keys of the past state that still exist, by what a deletion in progress may do to them. */
 export interface Risk {
-  /** Those that must stay, with their revisions. */
+  /** The keys that must still exist after the restore, with their revisions. */
   standing: Map<string, number>
-  /** Those that are marked, and the Pods whose owner is deleted. */
+  /** The keys that are about to be deleted: marked objects, and Pods whose owner is deleted. */
   going: Set<string>
   /** The marked Pods without an owner, with the time by which their kubelet has deleted them. */
   stopping: Map<string, number>
-  /** True if what is missing may be the beginning of a longer deletion. */
+  /** True if the missing keys may be the beginning of a longer deletion. */
   mayContinue: boolean
 }
 
-export async function keysAtRisk(root: string, old: KeySpool | undefined, now: KeySpool): Promise<Risk> {
+/** Sorts the keys that exist both in the past and now, so that a restore can wait for a deletion in progress to end. */
+export async function keysAtRisk(root: string, pastSpool: KeySpool | undefined, presentSpool: KeySpool): Promise<Risk> {
   const risk: Risk = { standing: new Map(), going: new Set(), stopping: new Map(), mayContinue: false }
-  let missing = 0
-  for (const [name, { hasLease }] of old?.index.keys ?? []) {
-    const present = now.index.keys.get(name)
+  let missingCount = 0
+  for (const [name, { hasLease }] of pastSpool?.index.keys ?? []) {
+    const present = presentSpool.index.keys.get(name)
     if (hasLease || present?.hasLease === true) continue
-    if (present === undefined) missing++
+    if (present === undefined) missingCount++
     else risk.standing.set(name, present.modRevision)
   }
-  if (old === undefined || risk.standing.size === 0) return risk
-  const items = await itemsIn(root, old)
-  const marked = new Map((await itemsIn(root, now, markedObject)).map((item) => [nameOf(item), item.object]))
+  if (pastSpool === undefined || risk.standing.size === 0) return risk
+  const items = await readItems(root, pastSpool)
+  const markedNow = new Map(
+    (await readItems(root, presentSpool, markedObject)).map((item) => [nameOf(item), item.object]),
+  )
   const isDeleted = (item: Item): boolean =>
-    now.get(item.key) === undefined || (marked.has(nameOf(item)) && !isMarked(item.object))
+    presentSpool.get(item.key) === undefined || (markedNow.has(nameOf(item)) && !isMarked(item.object))
+  // The objects that were deleted or marked since then, except routinely by controllers, and all that depends on them.
   const doomed = withDependents(
     items.filter((item) => !isRoutine(item) && isDeleted(item)),
     items,
@@ -90,15 +115,19 @@ export async function keysAtRisk(root: string, old: KeySpool | undefined, now: K
     if (!risk.standing.has(name)) continue
     const isRoutinePod = item.resource === 'pods' && isRoutine(item)
     if (doomed.has(item)) risk.mayContinue = true
-    if (doomed.has(item) ? marked.has(name) || isRoutinePod : marked.has(name) || isRoutine(item)) {
+    // Do not expect a key to stay if it is marked, or if a controller may delete it in its normal work. Among the
+    // doomed objects, the latter applies only to Pods.
+    if (doomed.has(item) ? markedNow.has(name) || isRoutinePod : markedNow.has(name) || isRoutine(item)) {
       risk.standing.delete(name)
       if (doomed.has(item)) risk.going.add(name)
     }
-    // A kubelet never starts a Pod again that it has begun to stop, unless the Pod was gone in between.
-    const endMs = item.resource === 'pods' && !isRoutinePod ? marked.get(name)?.markedMs : undefined
+    // The restore must wait until a marked Pod is deleted: a kubelet does not restart a Pod that it has begun to stop,
+    // unless the Pod was deleted in between. `markedMs` is the end of its grace period.
+    const endMs = item.resource === 'pods' && !isRoutinePod ? markedNow.get(name)?.markedMs : undefined
     if (endMs !== undefined) risk.stopping.set(name, endMs + 5000)
   }
-  risk.mayContinue ||= missing > 1 && risk.standing.size > 0
+  // Several missing keys beside remaining ones may also be a client that deletes them one by one.
+  risk.mayContinue ||= missingCount > 1 && risk.standing.size > 0
   return risk
 }
 

@@ -8,11 +8,11 @@ export function pathInEtcd(path: string, resources: Iterable<string>): string | 
   const parts = path.split('/')
   const known = new Map([...resources].map((resource) => [stemOf(pluralOf(resource)), resource]))
   // The first part may be an API group.
-  for (const at of [0, 1]) {
-    const [name = ''] = (parts[at] ?? '').split('.')
+  for (const index of [0, 1]) {
+    const [name = ''] = (parts[index] ?? '').split('.')
     const resource = known.get(stemOf(abbreviations.get(name) ?? name))
     if (resource === undefined) continue
-    return path.startsWith(`${resource}/`) ? undefined : `${resource}/${parts.slice(at + 1).join('/')}`
+    return path.startsWith(`${resource}/`) ? undefined : `${resource}/${parts.slice(index + 1).join('/')}`
   }
   return undefined
 }

@@ -1,7 +1,5 @@
-// Built-in kinds are stored as protobuf, custom resources as JSON or CBOR. The numbers are those of Kubernetes'
-// generated.proto.
-import { BrokenMessage, Message } from '#etcd/kv/protobuf.ts'
-import { inCbor, inJson, inProtobuf, type Fields } from './fields.ts'
+import { BrokenMessage, ProtobufMessage } from '#etcd/kv/protobuf.ts'
+import { inCbor, inJson, inProtobuf, type ObjectFields } from './fields.ts'
 
 export interface Reference {
   kind: string
@@ -9,11 +7,14 @@ export interface Reference {
   uid: string
 }
 
-/** What a restore must know of an object. A text that the object lacks is empty. */
+/** The fields of a Kubernetes object that a restore needs. A missing string is empty. */
 export interface StoredObject extends Reference, Details {
   namespace: string
   owners: Reference[]
-  /** When it was marked for deletion. Kubernetes finishes that deletion as soon as the object is restored. */
+  /**
+   * Its `deletionTimestamp`, which this code calls the mark. If a marked object is restored, Kubernetes finishes its
+   * deletion at once.
+   */
   markedMs: number | undefined
   /** It is marked, and the objects that it owns will stay: `kubectl delete --cascade=orphan`. */
   isOrphaning: boolean
@@ -54,11 +55,15 @@ interface Details {
   podWebhooks?: Webhook[]
 }
 
-/** Returns undefined for an encrypted value, and for those of other programs. */
+/**
+ * Parses a value that kube-apiserver has stored in etcd: built-in kinds as protobuf, custom resources as JSON or CBOR.
+ * So each field is read by both its number in Kubernetes' generated.proto and its name: `text(1, 'name')`. Returns
+ * undefined for an encrypted value, and for those of other programs.
+ */
 export function storedObject(value: Buffer): StoredObject | undefined {
   try {
     if (value.toString('latin1', 0, 4) === 'k8s\0') {
-      const envelope = inProtobuf(new Message(value.subarray(4)))
+      const envelope = inProtobuf(new ProtobufMessage(value.subarray(4)))
       return objectOf(envelope.part(1, 'typeMeta'), envelope.part(2, 'raw'))
     }
     const isCbor = value.subarray(0, 3).equals(cborTag)
@@ -71,7 +76,7 @@ export function storedObject(value: Buffer): StoredObject | undefined {
   }
 }
 
-/** Returns the object if its deletion has begun. This is faster than `storedObject` for all other JSON. */
+/** Returns the object if its deletion has begun. It skips parsing JSON that cannot have a mark, which saves time. */
 export function markedObject(value: Buffer): StoredObject | undefined {
   const isJson = value.toString('latin1', 0, 1) === '{'
   if (isJson && !value.includes('"deletionTimestamp"') && !value.includes('"uninstall')) return undefined
@@ -79,7 +84,10 @@ export function markedObject(value: Buffer): StoredObject | undefined {
   return isMarked(object) ? object : undefined
 }
 
-/** Helm has its own mark: before it deletes anything, it changes the status of the release. */
+/**
+ * Whether the object's deletion has begun. For a Helm release, the mark is the status `uninstalling` or `uninstalled`
+ * in its Secret, which Helm sets before it deletes anything.
+ */
 export function isMarked(object: StoredObject | undefined): boolean {
   return object?.markedMs !== undefined || object?.releaseStatus?.startsWith('uninstall') === true
 }
@@ -105,9 +113,13 @@ export function encryptionOf(value: Buffer): string {
 
 const cborTag = Buffer.of(0xd9, 0xd9, 0xf7)
 
-function objectOf(type: Fields, object: Fields): StoredObject | undefined {
-  const [apiVersion, kind, metadata] = [type.text(1, 'apiVersion'), type.text(2, 'kind'), object.part(1, 'metadata')]
-  const [name, namespace, uid] = [metadata.text(1, 'name'), metadata.text(3, 'namespace'), metadata.text(5, 'uid')]
+function objectOf(type: ObjectFields, object: ObjectFields): StoredObject | undefined {
+  const apiVersion = type.text(1, 'apiVersion')
+  const kind = type.text(2, 'kind')
+  const metadata = object.part(1, 'metadata')
+  const name = metadata.text(1, 'name')
+  const namespace = metadata.text(3, 'namespace')
+  const uid = metadata.text(5, 'uid')
   if (apiVersion === '' || kind === '' || name === '') return undefined
   const owners = metadata
     .parts(13, 'ownerReferences')
@@ -142,7 +154,7 @@ function accountOfToken(annotations: ReadonlyMap<string, string>): Reference[] {
   return name && uid ? [{ kind: 'ServiceAccount', name, uid }] : []
 }
 
-function detailsOf(kind: string, object: Fields, metadata: Fields): Details {
+function detailsOf(kind: string, object: ObjectFields, metadata: ObjectFields): Details {
   const label = (name: string): string | undefined => metadata.map(11, 'labels').get(name)
   if (kind === 'Secret') return label('owner') === 'helm' ? { releaseStatus: label('status') } : {}
   if (kind === 'APIService') return { isAutomatic: label('kube-aggregator.kubernetes.io/automanaged') === 'true' }
@@ -164,10 +176,11 @@ function detailsOf(kind: string, object: Fields, metadata: Fields): Details {
   return { allocated: [...new Set(allocated)], hasSelector: spec.map(2, 'selector').size > 0 }
 }
 
-function podWebhook(webhook: Fields): Webhook[] {
+/** Returns the webhook if it checks new Pods, and rejects them when its Service does not answer. */
+function podWebhook(webhook: ObjectFields): Webhook[] {
   const has = (texts: readonly string[], wanted: string): boolean =>
     texts.some((text) => [wanted, '*', '*/*'].includes(text))
-  const admitsPods = (rule: Fields): boolean =>
+  const admitsPods = (rule: ObjectFields): boolean =>
     has(rule.texts(1, 'operations'), 'CREATE') &&
     has(rule.inline(2).texts(1, 'apiGroups'), '') &&
     has(rule.inline(2).texts(3, 'resources'), 'pods')

@@ -5,15 +5,18 @@ import type { Span } from '#features/journal/api.ts'
 import { keyText } from '../key-text.ts'
 import { actionsIn, type Action, type Deletion, type History } from '../kubernetes/actions.ts'
 import { identityOf } from '../kubernetes/items.ts'
-import { shown, type KubernetesObject } from '../kubernetes/label.ts'
+import { printableName, type KubernetesObject } from '../kubernetes/label.ts'
 import { keyAt, namespaceName } from '../kubernetes/layout.ts'
 import { recordedRelease } from '../kubernetes/links.ts'
 import { selectionOf, type Selection } from '../selection.ts'
-import { mostTelling, type Change } from './changes.ts'
-import type { Collector } from './collector.ts'
+import { mostTelling, type KeyChange } from './changes.ts'
+import type { ChangeCollector } from './collector.ts'
 import { joinDeletions, pausesByTicks, pausesByTime } from './pauses.ts'
 
-/** Deletions that belong together. `from` and `to` are the revisions at which the first and the last one began. */
+/**
+ * An action is a series of deletions without a pause, as from one command of a user. `from` and `to` are the revisions
+ * at which its first and its last deletion began.
+ */
 export interface ActionJson extends Span {
   count: number
   /** The key, or the beginning that all keys have. Bytes that are not printable are written as `\xHH`. */
@@ -24,12 +27,12 @@ export interface ActionJson extends Span {
   command: string[]
   kubernetes: {
     first: KubernetesObject
-    /** The Helm release that it has uninstalled, as `NAMESPACE/NAME`. */
+    /** The Helm release that the action has uninstalled, as `NAMESPACE/NAME`. */
     release: string | null
     namespaces: string[]
     /** The number of objects of each kind. */
     kinds: Record<string, number>
-    /** The same for those that are marked, but not gone. */
+    /** The same for the objects that are marked for deletion, but still exist. */
     terminating: Record<string, number>
     /** The number of objects that were restored or created again. */
     existAgain: number
@@ -39,10 +42,11 @@ export interface ActionJson extends Span {
   before: string | null
 }
 
-interface Wanted {
+interface Query {
   selection: Selection
-  /** The marks of backups and the journal. */
+  /** The times of revisions that backups and the journal show. */
   saved: readonly TimeMark[]
+  /** The cluster's newest revision. */
   newest: number
   /** The command has waited, and the last action of Kubernetes has not grown meanwhile. */
   isQuiet?: boolean
@@ -50,48 +54,62 @@ interface Wanted {
 }
 
 /**
- * Lists the actions that have deleted a selected key. An action of Kubernetes is listed whole, and `covered` has the
- * revisions of its marks and deletions.
+ * Lists the actions that have deleted a selected key, each with the command that undoes it. An action of Kubernetes is
+ * listed with all its objects, selected or not. `covered` has the revisions at which those objects were marked for
+ * deletion or deleted.
  */
 export function actionsOf(
-  { history, changes, ticks }: Pick<Collector, 'history' | 'changes' | 'ticks'>,
-  { selection, saved, newest, isQuiet = false, limit }: Wanted,
+  { history, changes, ticks }: Pick<ChangeCollector, 'history' | 'changes' | 'ticks'>,
+  { selection, saved: savedTimes, newest, isQuiet = false, limit }: Query,
 ): { actions: ActionJson[]; actionsNotListed: number; covered: Set<number> } {
-  const hasClock = history.marks.length > 0
-  const [byTime, byTicks] = [pausesByTime(hasClock ? history.marks : saved), pausesByTicks(ticks)]
-  const isPause = (from: number, to: number): boolean => byTime(from, to) || (!hasClock && byTicks(from, to))
+  // Pauses separate the actions, but etcd's history has no times. So use the timestamps in Kubernetes objects. Without
+  // them, use the times of backups and the journal, and `ticks`: repeated writes of a key, which show that time has
+  // passed.
+  const hasTimestamps = history.marks.length > 0
+  const byTime = pausesByTime(hasTimestamps ? history.marks : savedTimes)
+  const byTicks = pausesByTicks(ticks)
+  const isPause = (from: number, to: number): boolean => byTime(from, to) || (!hasTimestamps && byTicks(from, to))
 
-  const ofObjects = actionsIn(history.deletions, isPause)
-  const described = ofObjects
+  const kubernetesActions = actionsIn(history.deletions, isPause)
+  const described = kubernetesActions
     .filter((action) => isSelected(action, selection))
     .map((action) =>
-      ofKubernetes(action, action === ofObjects.at(-1) && hasClock && !isQuiet && !isPause(action.until, newest + 1)),
+      describeKubernetesAction(
+        action,
+        action === kubernetesActions.at(-1) && hasTimestamps && !isQuiet && !isPause(action.until, newest + 1),
+      ),
     )
 
+  // The deletions of other programs than Kubernetes, without keys that expire or are written all the time.
   const deletions = changes.filter(
     ({ kind, isHeartbeat, common }) => kind === 'deleted' && !isHeartbeat && !history.covers(common),
   )
   const joined = joinDeletions(deletions, ticks, byTime)
   for (const change of joined) {
     const { from, to, count } = change
-    // A slow client leaves many revisions between its deletions.
+    // A slow client leaves many revisions between its deletions. So it has ended only after a pause in which ten times
+    // as many revisions have passed as in its average gap.
     const hasEnded = isPause(to, newest + 1) && newest - to > 10 * ((to - from) / count - 1)
-    described.push(ofOthers(change, selection, to === deletions.at(-1)?.to && from < to && !hasEnded))
+    described.push(describeOtherAction(change, selection, to === deletions.at(-1)?.to && from < to && !hasEnded))
   }
 
+  // `mostTelling` ranks by the kind of change, so add one for that call.
   const ranked = described.toSorted((a, b) => a.from - b.from).map((each) => ({ ...each, kind: 'deleted' as const }))
-  const marks = [...saved, ...history.marks]
+  const knownTimes = [...savedTimes, ...history.marks]
   const actions = mostTelling(ranked, limit).map(({ kind: _, ...each }) => ({
     ...each,
-    ...timesAround(marks, each.from),
+    ...timesAround(knownTimes, each.from),
   }))
   const listed = new Set(actions.map(({ from }) => from))
-  const objects = ofObjects.flatMap((action) => (listed.has(action.from) ? action.deletions : []))
+  const objects = kubernetesActions.flatMap((action) => (listed.has(action.from) ? action.deletions : []))
   const covered = new Set(objects.flatMap(({ revision, goneAt = revision }) => [revision, goneAt]))
   return { actions, actionsNotListed: described.length - actions.length, covered }
 }
 
-/** Returns the end of the last action of Kubernetes, if it has deleted a selected key and no pause follows it yet. */
+/**
+ * If the latest action of Kubernetes has deleted a selected key and may still be in progress, returns its last revision
+ * so far.
+ */
 export function openEnd(history: History, selection: Selection, newest: number): number | undefined {
   const isPause = pausesByTime(history.marks)
   const last = history.marks.length === 0 ? undefined : actionsIn(history.deletions, isPause).at(-1)
@@ -104,17 +122,22 @@ function isSelected({ deletions }: Action, selection: Selection): boolean {
 
 type Described = Omit<ActionJson, 'after' | 'before'>
 
-function ofKubernetes({ root, from, until, deletions }: Action, isInProgress: boolean): Described {
+function describeKubernetesAction({ root, from, until, deletions }: Action, isInProgress: boolean): Described {
+  // `root` is the prefix of all keys of Kubernetes, such as `/registry/`.
   const [first] = deletions
   // A restore cannot bring back what a controller has created in the middle of the action.
   const objects = deletions.filter((each) => each === first || each.createdAt < from)
-  const homes = new Set(objects.map(({ resource, namespace, name }) => (resource === 'namespaces' ? name : namespace)))
-  const [home = ''] = homes
+  const namespaces = new Set(
+    objects.map(({ resource, namespace, name }) => (resource === 'namespaces' ? name : namespace)),
+  )
+  const [onlyNamespace = ''] = namespaces
   const etcdPrefix = keyText(keyAt(root, ''))
   const { args } =
-    homes.size === 1 && namespaceName.test(home)
-      ? selectionOf('', { namespace: home, etcdPrefix })
+    namespaces.size === 1 && namespaceName.test(onlyNamespace)
+      ? selectionOf('', { namespace: onlyNamespace, etcdPrefix })
       : selectionOf(etcdPrefix, { etcdPrefix })
+  // `helm uninstall` marks the release's Secret before it deletes it. So a deletion in a single revision was not by
+  // Helm.
   const release = first.goneAt === first.revision ? undefined : recordedRelease(first)
   return {
     from,
@@ -125,8 +148,8 @@ function ofKubernetes({ root, from, until, deletions }: Action, isInProgress: bo
     command: commandOf(args, { from, to: until }, isInProgress),
     kubernetes: {
       first: identityOf(first),
-      release: release === undefined ? null : shown(release),
-      namespaces: [...new Set(objects.flatMap(({ namespace }) => namespace ?? []))].map(shown).toSorted(),
+      release: release === undefined ? null : printableName(release),
+      namespaces: [...new Set(objects.flatMap(({ namespace }) => namespace ?? []))].map(printableName).toSorted(),
       kinds: kindsOf(objects),
       terminating: kindsOf(objects.filter(({ goneAt, backAt }) => (goneAt ?? backAt) === undefined)),
       existAgain: objects.filter(({ backAt }) => backAt !== undefined).length,
@@ -134,8 +157,13 @@ function ofKubernetes({ root, from, until, deletions }: Action, isInProgress: bo
   }
 }
 
-function ofOthers({ from, to, count, common }: Change, { prefix, root }: Selection, isInProgress: boolean): Described {
-  // A deletion in progress may still reach other directories.
+function describeOtherAction(
+  { from, to, count, common }: KeyChange,
+  { prefix, root }: Selection,
+  isInProgress: boolean,
+): Described {
+  // How much of `common`, the beginning that all deleted keys share, the undo command selects: a single key whole,
+  // otherwise its directory. A deletion in progress may still reach other directories, so it gets the top directory.
   const length =
     count === 1
       ? Infinity
@@ -155,5 +183,5 @@ function commandOf(args: readonly string[], { from, to }: Span, isInProgress: bo
 
 function kindsOf(objects: readonly Deletion[]): Record<string, number> {
   const groups = Map.groupBy(objects, (each) => identityOf(each).kind)
-  return Object.fromEntries([...groups].map(([kind, own]) => [kind, own.length]))
+  return Object.fromEntries([...groups].map(([kind, group]) => [kind, group.length]))
 }

@@ -1,16 +1,18 @@
 import { isInSet, type KeyEvent } from '#etcd/kv/model.ts'
 import { History } from '../kubernetes/actions.ts'
-import { placeOf } from '../kubernetes/layout.ts'
+import { objectLocation } from '../kubernetes/layout.ts'
 import { heartbeatResources } from '../kubernetes/links.ts'
 import type { Selection } from '../selection.ts'
-import { changesIn, type Change } from './changes.ts'
+import { changesIn, type KeyChange } from './changes.ts'
 
 /** Keeps what `keys log` needs of the changes of all keys, but no values. */
-export class Collector {
+export class ChangeCollector {
   /** Only those of the selected keys. */
-  readonly changes: Change[] = []
+  readonly changes: KeyChange[] = []
   readonly history: History
-  /** The revisions at which a key was written again since the previous such revision. They show that time passes. */
+  /**
+   * A substitute for a clock: each revision at which some key was written for the second time since the previous tick.
+   */
   readonly ticks: number[] = []
   /** The directories in which keys were deleted. */
   readonly directories = new Set<string>()
@@ -25,12 +27,14 @@ export class Collector {
 
   /** Takes whole revisions, in their order. */
   add(events: readonly KeyEvent[]): void {
-    const beats = new Set<KeyEvent>()
+    // Events of keys that a client writes all the time, or that expire by themselves.
+    const heartbeats = new Set<KeyEvent>()
     for (const event of events) {
       const name = event.key.toString('latin1')
       this.history.add(event)
       const isLeased = event.type === 'put' ? event.lease !== 0n : this.#leased.has(name)
-      if (isLeased || heartbeatResources.has(placeOf(this.#selection.root, event.key)?.resource ?? '')) beats.add(event)
+      if (isLeased || heartbeatResources.has(objectLocation(this.#selection.root, event.key)?.resource ?? ''))
+        heartbeats.add(event)
       if (event.lease === 0n) this.#leased.delete(name)
       else this.#leased.add(name)
       if (event.type === 'delete') {
@@ -38,7 +42,7 @@ export class Collector {
       } else if (event.version > 1 || isLeased) this.#tick(name, event.modRevision)
     }
     const selected = events.filter(({ key }) => isInSet(this.#selection, key))
-    for (const change of changesIn(selected, (event) => beats.has(event))) this.changes.push(change)
+    for (const change of changesIn(selected, (event) => heartbeats.has(event))) this.changes.push(change)
   }
 
   #tick(name: string, revision: number): void {

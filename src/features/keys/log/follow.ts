@@ -18,25 +18,27 @@ const maxRounds = 7
 const quietRounds = 3
 
 /**
- * Only a pause shows that an action has ended, and so gives its command an `--until`. The mistake may have stopped the
- * heartbeats of Kubernetes, so the time of this wait counts too: `isQuiet`.
+ * Keeps reading while the last action of Kubernetes may be in progress, because its undo command gets an `--until` only
+ * after a pause. The deletion may have stopped the Lease renewals that serve as a clock, so `isQuiet` reports that this
+ * wait has seen a pause itself.
  */
 export async function readWhileInProgress(
   { kv, revision: newest, emit, sleep }: Following,
   openEnd: (newest: number) => number | undefined,
   take: (events: KeyEvent[]) => void,
 ): Promise<{ newest: number; isQuiet: boolean }> {
-  let [end, quiet] = [openEnd(newest), 0]
+  let end = openEnd(newest)
+  let unchangedRounds = 0
   if (end !== undefined)
     await task(emit, { id: 'follow', what: 'wait for the end of the last deletion' }, async () => {
-      for (let round = 0; round < maxRounds && end !== undefined && quiet < quietRounds; round++) {
+      for (let round = 0; round < maxRounds && end !== undefined && unchangedRounds < quietRounds; round++) {
         await sleep(roundMs)
         const { revision } = await kv.head()
         for await (const events of kv.events(newest + 1, revision)) take(events)
         newest = revision
         const next = openEnd(newest)
-        ;[end, quiet] = [next, next === end ? quiet + 1 : 0]
+        ;[end, unchangedRounds] = [next, next === end ? unchangedRounds + 1 : 0]
       }
     })
-  return { newest, isQuiet: quiet === quietRounds }
+  return { newest, isQuiet: unchangedRounds === quietRounds }
 }

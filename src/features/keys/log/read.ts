@@ -5,19 +5,22 @@ import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
 import { allKeys, type KeyEvent } from '#etcd/kv/model.ts'
 import { mostRevisionsBehind, type Journal, type Span } from '#features/journal/api.ts'
-import type { Search } from '#features/past/api.ts'
+import type { PastKeySearch } from '#features/past/api.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import { countText } from '#ui/units.ts'
 
 /**
- * For each 1,000 revisions that a watch is behind, the member reads all later ones again. So a long history is read
- * only on request.
+ * How many revisions are searched by default. For each 1,000 revisions that a watch is behind, the member reads all
+ * later ones again, so a longer history is read only on request.
  */
-export const usualRevisions = 50_000
+export const defaultSearchedRevisions = 50_000
 
-/** Reads the changes of all keys, also those before a restore. Returns the revisions that no source has. */
+/**
+ * Reads the changes of all keys, also those before a restore, from etcd's history and from the journal, in which the
+ * hosts save all changes between backups. Returns the revisions that no source has.
+ */
 export async function readLog(
-  search: Pick<Search, 'session' | 'member' | 'args'>,
+  search: Pick<PastKeySearch, 'session' | 'member' | 'args'>,
   span: Span,
   onEvents: (events: KeyEvent[]) => void,
 ): Promise<Span[]> {
@@ -34,6 +37,7 @@ export async function readLog(
   const missing = await task(session.emit, { id: 'log', what: 'read the changes' }, () =>
     readEvents({ kv: member.kv, newest: member.revision, journal: timeline, confirmStall }, span, onEvents),
   )
+  // A restore from a snapshot makes the revision jump. The skipped revisions never existed, so they are not missing.
   return timeline.withoutJumps(missing)
 }
 
@@ -47,8 +51,8 @@ interface Sources {
 }
 
 /**
- * Reads the journal as far as it reaches, which spares the member, and etcd's history for the rest. Returns what
- * neither has.
+ * Reads the journal where it has the revisions, which spares the member, and etcd's history for the rest. Returns the
+ * revisions that neither has.
  */
 export async function readEvents(
   { kv, newest, journal, confirmStall }: Sources,
@@ -56,8 +60,10 @@ export async function readEvents(
   onEvents: (events: KeyEvent[]) => void,
 ): Promise<Span[]> {
   const missing: Span[] = []
-  let [next, isConfirmed] = [wanted.from, false]
-  const take = async (source: AsyncIterable<KeyEvent[]>): Promise<void> => {
+  // The first revision that is not read yet.
+  let next = wanted.from
+  let isConfirmed = false
+  const consume = async (source: AsyncIterable<KeyEvent[]>): Promise<void> => {
     for await (const events of source) {
       onEvents(events)
       next = (events.at(-1)?.modRevision ?? next - 1) + 1
@@ -66,28 +72,29 @@ export async function readEvents(
   const fromHistory = async (to: number): Promise<void> => {
     while (next <= to)
       try {
-        // The member reads up to its newest revision, wherever this part ends. It refuses a compacted revision at no
-        // cost.
-        if (!isConfirmed && newest - next >= mostRevisionsBehind && (await isKept(kv, next))) {
+        // Ask before a watch that begins far back. It stalls the member even if it ends soon, because the member reads
+        // up to its newest revision. A watch from a compacted revision fails at once, so it needs no question.
+        if (!isConfirmed && newest - next >= mostRevisionsBehind && (await isInHistory(kv, next))) {
           await confirmStall(next)
           isConfirmed = true
         }
-        await take(kv.events(next, to))
+        await consume(kv.events(next, to))
         next = to + 1
       } catch (error) {
         if (!failedWith(error, 'compacted')) throw error
-        const compacted = Math.min(to, error.compacted ?? to)
-        missing.push({ from: next, to: compacted })
-        next = compacted + 1
+        const lastMissing = Math.min(to, error.compacted ?? to)
+        missing.push({ from: next, to: lastMissing })
+        next = lastMissing + 1
       }
   }
   for (const span of journal.spans.toSorted((a, b) => a.from - b.from)) {
     const to = Math.min(span.to, wanted.to)
     await fromHistory(Math.min(span.from - 1, to))
     if (next <= to)
-      await take(journal.events(next, to)).catch(async (error: unknown) => {
-        // The history may still have the revisions of a damaged segment.
-        if (!(error instanceof DeployError && error.code === 'journal-gap' && (await isKept(kv, next)))) throw error
+      await consume(journal.events(next, to)).catch(async (error: unknown) => {
+        // A file of the journal is damaged, but etcd's history may still have its revisions.
+        if (!(error instanceof DeployError && error.code === 'journal-gap' && (await isInHistory(kv, next))))
+          throw error
         await fromHistory(to)
       })
     next = Math.max(next, to + 1)
@@ -96,7 +103,7 @@ export async function readEvents(
   return missing
 }
 
-async function isKept(kv: Sources['kv'], revision: number): Promise<boolean> {
+async function isInHistory(kv: Sources['kv'], revision: number): Promise<boolean> {
   try {
     await kv.range({ key: allKeys.key }, { revision, countOnly: true })
     return true

@@ -6,7 +6,7 @@ import type { Colors } from '#ui/colors.ts'
 import { table, type Cell } from '#ui/table.ts'
 import { countText } from '#ui/units.ts'
 import type { ChangeKind } from '../compare.ts'
-import { kindTexts, labelOf, objectText, type KubernetesObject } from '../kubernetes/label.ts'
+import { kindTexts, keyLabel, objectText, type KubernetesObject } from '../kubernetes/label.ts'
 import { firstOf, keysText } from '../selection.ts'
 import type { ActionJson } from './actions.ts'
 
@@ -18,16 +18,17 @@ export interface KeysLogJson extends Span {
   missing: Span[]
   /** The revisions among them that restores have skipped. */
   restores: Jump[]
-  /** The deletions that belong together, the oldest first. */
+  /** An action is a group of deletions that belong together, such as a namespace and its content. The oldest first. */
   actions: ActionJson[]
   /** The number of actions beyond `--limit`. */
   actionsNotListed: number
-  /** The oldest first. */
+  /** The creations, updates and deletions of keys, the oldest first. */
   changes: ChangeJson[]
   /** The number of changes beyond `--limit`. */
   notListed: number
 }
 
+/** One kind of change to `count` keys, in one revision or in a burst of revisions. */
 export interface ChangeJson extends Span {
   change: ChangeKind
   /** The value of `--revision` for the state before this change. */
@@ -38,7 +39,7 @@ export interface ChangeJson extends Span {
   isDeletionMark: boolean
   /** A client writes these keys all the time, or they expire by themselves. Such changes are listed last. */
   isHeartbeat: boolean
-  /** It begins with a mark or a deletion that is part of a listed action of Kubernetes. */
+  /** A listed action of Kubernetes covers the deletion, or the mark for deletion, with which this change begins. */
   isInAction: boolean
   /** The key, or the beginning that all keys have. Bytes that are not printable are written as `\xHH`. */
   key: string
@@ -48,15 +49,17 @@ export interface ChangeJson extends Span {
   before: string | null
 }
 
-/** `args` select the same keys. */
+/**
+ * Formats the result of `keys log`: the actions, a table of the other changes, and notes on what was searched. `args`
+ * are the command-line arguments that select the same keys, for the suggested commands.
+ */
 export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): string {
   const { from, to, missing, restores, actions, changes } = log
-  const isNoise = (change: ChangeJson): boolean => change.isHeartbeat && actions.length > 0
-  // An action of Kubernetes says more than the rows of its keys.
-  const rows = changes.filter((change) => !isNoise(change) && !change.isInAction)
-  const notListed = log.notListed + changes.filter(isNoise).length
+  const isHiddenHeartbeat = (change: ChangeJson): boolean => change.isHeartbeat && actions.length > 0
+  const rows = changes.filter((change) => !isHiddenHeartbeat(change) && !change.isInAction)
+  const notListed = log.notListed + changes.filter(isHiddenHeartbeat).length
   const last = changes.findLast(({ isHeartbeat }) => !isHeartbeat) ?? changes.at(-1)
-  const isLastUndone = actions.some((action) => action.kubernetes !== null || action.to >= (last?.to ?? 0))
+  const hasUndoForLast = actions.some((action) => action.kubernetes !== null || action.to >= (last?.to ?? 0))
   const lines = [
     ...actions.map((action) => `${actionLines(action, colors).join('\n')}\n`),
     log.actionsNotListed > 0 && `${countText(log.actionsNotListed, 'more deletion')} not listed (--limit)\n`,
@@ -65,15 +68,17 @@ export function logText(log: KeysLogJson, args: Suggestion, colors: Colors): str
     from <= to && `searched the revisions ${from} to ${to}`,
     ...restores.map(jumpText),
     ...missing.map((span) => {
-      // Without backups, restores are unknown. A very high revision suggests one, because a restore raises it.
+      // Restores are known only from backups. But a restore raises the revision by a billion or more, so such a high
+      // revision suggests one.
       const orSkipped = restores.length === 0 && span.to > 2 * farRevisions ? ', or a restore has skipped them' : ''
       return `etcd has compacted the revisions ${span.from} to ${span.to}${orSkipped}, so their changes are unknown`
     }),
+    // Revision 1 is the empty cluster, so 2 is the first change.
     from > 2 && missing[0]?.from !== from && 'for earlier changes, add --since with a time or a revision',
     notListed > 0 &&
-      `${countText(notListed, 'more change')} not listed (${changes.some(isNoise) ? 'heartbeats, and those beyond ' : ''}--limit)`,
+      `${countText(notListed, 'more change')} not listed (${changes.some(isHiddenHeartbeat) ? 'heartbeats, and those beyond ' : ''}--limit)`,
     last !== undefined &&
-      !isLastUndone &&
+      !hasUndoForLast &&
       `to compare with the state before the last change:\n  ${suggest`keys diff ${args} --revision ${last.revisionBefore}`}`,
   ]
   return lines.filter((line) => line !== false).join('\n')
@@ -107,14 +112,18 @@ function actionLines(action: ActionJson, colors: Colors): string[] {
 type Objects = NonNullable<ActionJson['kubernetes']>
 
 function subjectText(count: number, { first, release, namespaces }: Objects): string {
-  const place = namespaces.length > 1 ? ` in ${countText(namespaces.length, 'namespace')}` : ''
-  if (release !== null) return `the Helm release ${release}, with ${countText(count, 'object')}${place}`
-  return objectText(first) + (count === 1 ? '' : `, and ${countText(count - 1, 'more object')}${place}`)
+  const inNamespaces = namespaces.length > 1 ? ` in ${countText(namespaces.length, 'namespace')}` : ''
+  if (release !== null) return `the Helm release ${release}, with ${countText(count, 'object')}${inNamespaces}`
+  return objectText(first) + (count === 1 ? '' : `, and ${countText(count - 1, 'more object')}${inNamespaces}`)
 }
 
+/**
+ * Says which of the deleted objects are still Terminating. If the first one is, and is the only one of its kind, it is
+ * named as held by the others, like a namespace that waits for its content.
+ */
 function terminatingText({ first, kinds, terminating }: Objects): string | false {
-  const { [first.kind]: own, ...others } = terminating
-  if (own !== 1 || kinds[first.kind] !== 1)
+  const { [first.kind]: firstKindCount, ...others } = terminating
+  if (firstKindCount !== 1 || kinds[first.kind] !== 1)
     return Object.keys(terminating).length > 0 && `still Terminating: ${kindsText(terminating)}`
   return `still Terminating: ${objectText(first)}${Object.keys(others).length > 0 ? `, held by ${kindsText(others)}` : ''}`
 }
@@ -141,7 +150,7 @@ function tableOf(changes: readonly ChangeJson[], colors: Colors): string {
         ? { text: `${text} !`, style: change === 'deleted' || isDeletionMark ? colors.red : colors.bold }
         : text,
       String(revisionBefore),
-      count === 1 ? labelOf(key, kubernetes) : `${key}…`,
+      count === 1 ? keyLabel(key, kubernetes) : `${key}…`,
     ]
   })
   const columns = ['REVISION', ...(hasTimes ? ['TIME'] : []), 'CHANGE', 'BEFORE', 'KEYS'].map((title) => ({ title }))

@@ -22,8 +22,11 @@ export function limitsOf(observed: ObservedState): Limits {
   }
 }
 
-/** `historyRevision`: the revision that is restored, if only etcd's history has it. */
-export function checkRoom(
+/**
+ * Refuses if etcd has an alarm, or if the writes would exceed a member's quota. `historyRevision` is the revision that
+ * is restored, if it comes from etcd's history, which a compaction would delete.
+ */
+export function checkRoomForKeys(
   observed: ObservedState,
   growthBytes: number,
   historyRevision: number | undefined,
@@ -61,7 +64,7 @@ export function checkRoom(
   return []
 }
 
-/** What the user must know before the answer. */
+/** The warnings that the user sees before confirming. */
 export function cautions(preview: Preview, limits: Limits, hasPauses: boolean): string[] {
   const { count, requestBytes, largestRequestBytes, mayLackOwners } = preview
   const isOneTransaction = count === 1 || (count <= limits.operations && requestBytes <= batchBytesOf(limits))

@@ -1,7 +1,7 @@
 import { keyText } from '../key-text.ts'
 import { firstOf, keysText } from '../selection.ts'
 
-/** The numbers of keys that differ, but get no write. */
+/** The numbers of keys that differ from the past state, but that `keys restore` does not write, by reason. */
 export interface LeftOut {
   /** They had or have a lease. */
   leased: number
@@ -31,6 +31,7 @@ export interface LeftOut {
 
 export type Reason = keyof LeftOut
 
+/** What a restore leaves out: the numbers, and the names of the keys. */
 export interface Omissions {
   leftOut: LeftOut
   /** The first 1,000 keys for each reason. Bytes that are not printable are written as `\xHH`. */
@@ -71,7 +72,7 @@ export function leftOutLines({ leftOut, leftOutKeys }: Omissions): string[] {
     if (count === 0) return []
     // The first key of each directory comes first, so that many keys of one kind do not hide another kind.
     const directories = [...Map.groupBy(keys, (key) => key.slice(0, key.lastIndexOf('/') + 1)).values()]
-    const firsts = directories.flatMap((own) => own.slice(0, 1))
+    const firsts = directories.flatMap((directoryKeys) => directoryKeys.slice(0, 1))
     const isRoutine = reason === 'leased' || reason === 'recreated'
     const named = firstOf(isRoutine ? firsts : [...new Set([...firsts, ...keys])], 8, count)
     return [`  leave out ${keysText(count)} ${texts[reason]}:`, ...named.map((line) => `    ${line}`)]

@@ -1,5 +1,4 @@
-import { setTimeout } from 'node:timers/promises'
-
+import { wait } from '#base/wait.ts'
 import type { Emit } from '#engine/events.ts'
 import { task } from '#engine/task.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
@@ -13,20 +12,23 @@ import { keysText } from '../selection.ts'
 export type Sleep = (ms: number) => Promise<void>
 
 export function sleepIn({ signal }: Pick<Session, 'signal'>): Sleep {
-  return (ms) => setTimeout(ms, undefined, { signal }).catch(() => signal.throwIfAborted())
+  return (ms) => wait(ms, signal)
 }
 
 const pollMs = 500
-/** Kubernetes begins to empty a namespace five seconds after its mark. */
-const leastQuietMs = 6000
-const mostQuietMs = 30_000
+/** Kubernetes begins to empty a namespace five seconds after it has set its `deletionTimestamp`. */
+const minQuietMs = 6000
+const maxQuietMs = 30_000
 const limitMs = 300_000
-/** Twice the usual grace period. */
-const mostGraceMs = 60_000
+/** The longest wait for Pods to stop: twice their usual grace period. */
+const maxGraceMs = 60_000
 
 /**
- * Waits until the keys at risk are gone, or no client has deleted or marked one for a while. Returns false if
- * the deletion outlasts the limit.
+ * Before keys are restored, waits for a client that is still deleting them. The wait ends when all keys at risk are
+ * deleted, or when none has been deleted or marked for a while. Returns false if that takes longer than `limitMs`. A
+ * key is marked if its Kubernetes object has a `deletionTimestamp`. The keys at risk are those that still exist:
+ * `going` are about to be deleted, and `standing` are expected to stay. `stopping` has the Pods that their kubelet is
+ * stopping, with the time by which it should be done.
  */
 export async function awaitQuiet(
   { kv, emit, sleep }: { kv: Pick<KvClient, 'head' | 'events'>; emit: Emit; sleep: Sleep },
@@ -34,36 +36,42 @@ export async function awaitQuiet(
   risk: Pick<Risk, 'standing' | 'going' | 'stopping'>,
 ): Promise<boolean> {
   const about = { id: 'quiet', what: 'wait until no more keys are deleted' }
-  const [left, touched] = [new Set([...risk.standing.keys(), ...risk.going]), new Set<string>()]
+  const remaining = new Set([...risk.standing.keys(), ...risk.going])
+  // The keys that have been marked or deleted during the wait.
+  const touched = new Set<string>()
   /** Returns true if a deletion has made progress. */
   const poll = async (): Promise<boolean> => {
-    const [from, before] = [revision + 1, touched.size - left.size]
+    const from = revision + 1
+    // This difference grows with each first mark and with each deletion.
+    const before = touched.size - remaining.size
     ;({ revision } = await kv.head())
     try {
       for await (const events of kv.events(from, revision))
         for (const { type, key, value } of events) {
           const name = key.toString('latin1')
-          if (!left.has(name) || (type === 'put' && markedObject(value) === undefined)) continue
+          if (!remaining.has(name) || (type === 'put' && markedObject(value) === undefined)) continue
           touched.add(name)
-          if (type === 'delete') left.delete(name)
+          if (type === 'delete') remaining.delete(name)
         }
     } catch (error) {
+      // The events are lost, so assume that the deletion continues.
       if (failedWith(error, 'compacted')) return true
       throw error
     }
-    return touched.size - left.size > before
+    return touched.size - remaining.size > before
   }
   const hasEnded = await task(emit, about, async () => {
-    let [quietMs, neededMs] = [0, leastQuietMs]
+    let quietMs = 0
+    let neededMs = minQuietMs
     for (let waitedMs = 0; waitedMs < limitMs; waitedMs += pollMs) {
       const isStopping =
-        waitedMs < mostGraceMs && [...risk.stopping].some(([name, endMs]) => left.has(name) && Date.now() < endMs)
-      if (left.size === 0 || (quietMs >= neededMs && !isStopping)) return true
+        waitedMs < maxGraceMs && [...risk.stopping].some(([name, endMs]) => remaining.has(name) && Date.now() < endMs)
+      if (remaining.size === 0 || (quietMs >= neededMs && !isStopping)) return true
       await sleep(pollMs)
       quietMs += pollMs
       if (!(await poll())) continue
       // A slow client needs a longer silence to show that it has ended.
-      ;[quietMs, neededMs] = [0, Math.min(mostQuietMs, Math.max(neededMs, 3 * quietMs))]
+      ;[quietMs, neededMs] = [0, Math.min(maxQuietMs, Math.max(neededMs, 3 * quietMs))]
       const state = `${keysText(touched.size)} deleted meanwhile; at most ${spanText(limitMs - waitedMs)} to wait`
       emit({ type: 'progress', ...about, host: '', state })
     }

@@ -5,10 +5,18 @@ import { suggest, suggestAsIs } from '#base/suggest.ts'
 import type { Moment } from '#etcd/moment.ts'
 import { isFile, type MomentOptions } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
-import { momentIn, selectionOf, targetOf, type Selection, type SelectionOptions, type Target } from '../selection.ts'
+import {
+  momentIn,
+  selectionOf,
+  restoreTarget,
+  type Selection,
+  type SelectionOptions,
+  type RestoreTarget,
+} from '../selection.ts'
 import { UndoFile, type Header } from './undo-file.ts'
 
-export interface RestoreOptions extends CommonOptions, MomentOptions, SelectionOptions {
+/** The command-line options of `keys restore`. */
+export interface KeyRestoreOptions extends CommonOptions, MomentOptions, SelectionOptions {
   allowUndecryptable?: true
   all?: true
   until?: string
@@ -18,17 +26,19 @@ export interface RestoreOptions extends CommonOptions, MomentOptions, SelectionO
   abort?: true
 }
 
-export interface Request extends Selection {
-  /** The command in a fixed form, by which a later run recognises an interrupted one. */
+/** What the user asks of `keys restore`: which keys, and the state (`target`) to which they return. */
+export interface KeyRestoreRequest extends Selection {
+  /** The command in canonical form, by which a later run recognises an interrupted one. */
   command: string
   /** The same with `--at` as it was typed, which may mean another time in a later run. */
   typed: string
-  target: Target | { kind: 'undo'; file: UndoFile }
+  target: RestoreTarget | { kind: 'undo'; file: UndoFile }
   /** Limits the restore to the deletions that began up to this moment. */
   until?: Moment | undefined
 }
 
-export async function requestOf(text: string, options: RestoreOptions): Promise<Request> {
+/** Validates the command line. `text` is its argument, the key prefix, which is empty if none was given. */
+export async function readKeyRestoreRequest(text: string, options: KeyRestoreOptions): Promise<KeyRestoreRequest> {
   const consent = options.allowUndecryptable === true && '--allow-undecryptable'
   if (options.undo !== undefined) {
     if (text !== '') throw usageError('--undo takes no prefix: its file names the keys')
@@ -48,7 +58,7 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
       'for Kubernetes, there is also --namespace NAME',
     )
   const selection = selectionOf(text, options)
-  const target = targetOf(selection, options)
+  const target = restoreTarget(selection, options)
   const from = target.kind === 'from' && isFile(target) ? resolve(target.from) : options.from
   const until = momentIn(options.until, '--until')
   const commandAt = (at: string | undefined, end: string | undefined): string => {
@@ -59,22 +69,25 @@ export async function requestOf(text: string, options: RestoreOptions): Promise<
     ]
     return suggestAsIs`keys restore ${selection.args} ${words} ${consent}`
   }
-  const fixed = (moment: Target | undefined): string | undefined =>
+  const absoluteTime = (moment: RestoreTarget | undefined): string | undefined =>
     moment?.kind === 'time' ? new Date(moment.timeMs).toISOString() : undefined
-  const command = commandAt(fixed(target), fixed(until) ?? options.until)
+  const command = commandAt(absoluteTime(target), absoluteTime(until) ?? options.until)
   return { ...selection, command, typed: commandAt(options.at, options.until), target, until }
 }
 
-/** True if the request covers a whole namespace or action, and so the owners of its objects too. */
-export function isWhole({ namespace, until }: Pick<Request, 'namespace' | 'until'>): boolean {
+/**
+ * Kubernetes deletes an object whose owner is missing. Returns true if the request includes the owners of its objects:
+ * it selects a whole namespace or, with `--until`, whole deletions.
+ */
+export function coversOwners({ namespace, until }: Pick<KeyRestoreRequest, 'namespace' | 'until'>): boolean {
   return namespace !== undefined || until !== undefined
 }
 
 /**
- * Whether this request resumes the saved plan. A relative time such as `--at '10m ago'` matches only for an hour: after
- * that, the user probably means another incident.
+ * Whether this request repeats the interrupted restore whose undo file has this `header`. A relative time such as `--at
+ * '10m ago'` matches only for an hour: after that, the user probably means another incident.
  */
-export function resumes({ command, typed }: Request, header: Header, nowMs: number): boolean {
+export function resumes({ command, typed }: KeyRestoreRequest, header: Header, nowMs: number): boolean {
   return header.command === command || (header.typed === typed && nowMs - Date.parse(header.time) < 3_600_000)
 }
 

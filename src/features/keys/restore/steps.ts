@@ -9,38 +9,41 @@ import type { Remarks, UndoFile } from './undo-file.ts'
 /** One write. A missing value means that the key does not exist. */
 export interface KeyWrite {
   key: Buffer
-  /** The revision that the key must still have. 0 if it must not exist. */
+  /** The `modRevision` that the key must still have for the write to apply. 0 if the key must not exist. */
   guard: number
   before: Buffer | undefined
   after: Buffer | undefined
-  /** Set in a new plan if the write cancels a deletion of Kubernetes. */
+  /** The present Kubernetes object has a `deletionTimestamp`, which this write removes. Not saved in the undo file. */
   isMarkedNow?: boolean
-  /** The object in the value, if that is parsed already. */
+  /** The Kubernetes object in the value, if that is parsed already. */
   object?: StoredObject | undefined
 }
 
-/** The states that a restore compares. */
+/** The past and the present keys that a restore compares, each in a temporary file (a spool). */
 export interface States {
   old: KeySpool
   now: KeySpool
+  /** The prefix under which kube-apiserver stores its objects. */
   root: string
-  /** True if `old` has only the keys of some deletions, so that all other keys are ignored. */
+  /** True with `--until`: the past state has only the keys of some deletions, and all other keys are ignored. */
   isPartial: boolean
 }
 
 /** The writes that lead from the present to the past. Adds the other differences to `remarks`. */
 export async function* restoreSteps(
-  { old, now, root, isPartial }: States,
+  { old: pastSpool, now: presentSpool, root, isPartial }: States,
   { overwrite, prune }: { overwrite?: true; prune?: true },
   remarks: Remarks,
 ): AsyncGenerator<KeyWrite> {
   const replaced: string[] = []
-  for await (const { kind, key, past, present, hasLease } of differences(old, now, root)) {
+  for await (const { kind, key, past, present, hasLease } of differences(pastSpool, presentSpool, root)) {
     if (kind === 'created' && isPartial) continue
+    // A key with a lease belongs to the client that renews the lease.
     if (hasLease) leaveOut(remarks, 'leased', key)
     else if (kind === 'created' && prune !== true) leaveOut(remarks, 'created', key)
     else {
-      const [before, after] = [present && now.value(present), past && old.value(past)]
+      const before = present && presentSpool.value(present)
+      const after = past && pastSpool.value(past)
       if (kind !== 'changed' || overwrite === true)
         yield { key, guard: present?.modRevision ?? 0, before, after, isMarkedNow: kind === 'deleted' && !!present }
       else {
@@ -54,16 +57,23 @@ export async function* restoreSteps(
     remarks.cautions.push(`not only changed, but created again with another UID: ${firstOf(replaced, 8).join(', ')}`)
 }
 
-/** The writes that reverse those of an earlier restore, for the keys that are still as it has left them. */
-export async function* undoSteps(file: UndoFile, now: KeySpool, omissions: Omissions): AsyncGenerator<KeyWrite> {
+/** The writes that undo an earlier restore. Skips the keys that a client has written since then. */
+export async function* undoSteps(
+  file: UndoFile,
+  presentSpool: KeySpool,
+  omissions: Omissions,
+): AsyncGenerator<KeyWrite> {
+  // `sent` is the number of steps that the restore has sent, and `outcomes` has the revision of each write.
   const { sent, outcomes } = await file.progress()
   for await (const { index, key, before, after } of file.steps()) {
     const revision = outcomes.get(index)
+    // Skip the steps that were never sent, and those that were not applied because of a conflict (revision 0).
     if (index >= sent || revision === 0) continue
-    const present = now.get(key)
-    const value = present && now.value(present)
+    const present = presentSpool.get(key)
+    const value = present && presentSpool.value(present)
     // If the run was killed before it got the answer, only the value shows that the write was applied.
     const isUntouched = isSame(value, after) && present?.hasLease !== true
+    // If the revision of the write is known, the key must also still have that revision.
     if (isUntouched && (present === undefined || present.modRevision === (revision ?? present.modRevision)))
       yield { key, guard: present?.modRevision ?? 0, before: value, after: before }
     else if (!isSame(value, before)) leaveOut(omissions, 'rewritten', key)
@@ -75,7 +85,8 @@ export function isSame(one: Buffer | undefined, other: Buffer | undefined): bool
 }
 
 /**
- * The size that a step adds to a request, where the key stands in the guard, the write and the read after a conflict.
+ * The bytes that a step adds to a request. The key appears three times: in the guard, the write and the read after a
+ * conflict.
  */
 export function requestBytes({ key, after }: KeyWrite): number {
   return 3 * key.length + (after?.length ?? 0) + 48

@@ -6,18 +6,23 @@ import { z } from 'zod'
 
 import { createFile, removePath, renamePath, syncPath } from '#base/durable-files.ts'
 import { usageError, type DeployError } from '#base/errors.ts'
-import { claimPart } from '#transfer/part-files.ts'
+import { prepareSecretFile } from '#base/secret-files.ts'
+import { hasUtf16Mark } from '#base/text-file.ts'
+import { reservePartFile } from '#transfer/part-files.ts'
 import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
 import type { KeyWrite } from './steps.ts'
+
+/** The file is read and written in pieces of this size. The header must fit into the first one. */
+const chunkBytes = 2 ** 18
 
 const headerSchema = z.object({
   format: z.literal('etcd-deploy keys restore 1'),
   cluster: z.string(),
   clusterId: z.string(),
   time: z.iso.datetime(),
-  /** The command that resumes it at any time. */
+  /** A command that resumes the restore, whenever it is run. */
   command: z.string(),
-  /** The command that has written the file. */
+  /** The same command with `--at` as it was typed, which may mean another time in a later run. */
   typed: z.string().optional(),
   /** Describes where the values came from. */
   origin: z.string(),
@@ -28,9 +33,14 @@ const headerSchema = z.object({
   etcdPrefix: z.string().optional(),
 })
 
+/** The first line of an undo file, which identifies the restore. */
 export type Header = Omit<z.infer<typeof headerSchema>, 'format'>
-/** The keys of the past that needed no write, in Latin-1, with their revisions. They must still exist at the end. */
-export type Standing = ReadonlyMap<string, number>
+/**
+ * The keys that exist both in the past and now, and so need no write, with their revisions. Their names are in Latin-1.
+ * The restore checks at its end that they still exist.
+ */
+export type UnchangedKeys = ReadonlyMap<string, number>
+/** A step, which is one put or delete, with its position in the file. */
 export type NumberedStep = KeyWrite & { index: number }
 
 /** What the plan has found besides its steps. */
@@ -38,13 +48,20 @@ export interface Remarks extends Omissions {
   cautions: string[]
   /** The caution about objects that lose their owner, which the result repeats. */
   disowned?: string[] | undefined
-  /** An object is left out for its mark, and it is none that controllers delete all the time. */
+  /**
+   * True if a Kubernetes object is not restored because its deletion had already begun at the chosen moment. The result
+   * then advises an earlier moment. Objects that controllers delete routinely do not count.
+   */
   lacksUnmarked?: boolean | undefined
-  /** Set if the steps must be written in their order. Each entry gives the clients a second before this step. */
+  /**
+   * Set if the steps must be written in order. Each entry is the index of a step, and adds a pause of one second before
+   * it.
+   */
   pauses?: number[] | undefined
 }
 
-export interface Progress {
+/** How far the restore has come, according to the file. */
+export interface UndoProgress {
   /** The steps from this one on were never sent. */
   sent: number
   /** The revision at which each step was written, or 0 if another client was faster. */
@@ -55,12 +72,15 @@ export interface Progress {
 }
 
 /** One line of the progress. The steps in `indexes` have the outcome `revision`. */
-export type Entry = { sent: number } | { revision: number; indexes: number[] } | { conflicts: number[] }
+export type ProgressEntry = { sent: number } | { revision: number; indexes: number[] } | { conflicts: number[] }
 
 /**
- * The plan of a restore, which resumes it even after a compaction, and undoes it. Each line is JSON: the header, the
- * steps as `[key, guard, before, after]` in base64, the number of steps, the remarks, the keys that need no write, and
- * then the progress. A second file marks it as unfinished.
+ * The saved plan of a `keys restore`, which writes past values of keys into the running cluster. It lets a later run
+ * resume the restore, even after a compaction, or undo it. An empty file beside it marks the restore as unfinished.
+ *
+ * Each line is JSON: the header, the steps, the number of steps, the remarks, the keys that need no write, and then the
+ * progress. A step is `[key, guard, before, after]`: the key and its values in base64, and as `guard` the revision that
+ * the key must still have.
  */
 export class UndoFile {
   path: string
@@ -71,17 +91,24 @@ export class UndoFile {
     this.header = header
   }
 
-  /** Writes a hidden file, which `begin` or `discard` must follow. `remarks` is read after the last step. */
+  /**
+   * Saves a plan under a hidden temporary name. Call `begin` to carry it out, or `discard`. Iterating over `steps` may
+   * still add to `remarks`, so these are written afterwards. `standing` has the keys that need no write.
+   */
   static async write(
     folder: string,
     header: Header,
     steps: AsyncIterable<KeyWrite>,
     remarks: Remarks,
-    standing: Standing = new Map(),
+    standing: UnchangedKeys = new Map(),
   ): Promise<UndoFile> {
-    const { path } = await claimPart(folder, 'keys.undo', false)
+    const { path } = await reservePartFile(folder, 'keys.undo', false)
     try {
-      await writeFile(path, textOf(header, steps, remarks, standing), { mode: 0o600, flag: 'wx', flush: true })
+      await writeFile(path, textOf(header, steps, remarks, standing), {
+        mode: prepareSecretFile(path),
+        flag: 'wx',
+        flush: true,
+      })
     } catch (error) {
       await rm(path, { force: true })
       throw error
@@ -92,15 +119,14 @@ export class UndoFile {
   static async read(file: string): Promise<UndoFile> {
     const path = resolve(file)
     if ((await stat(path).catch(() => undefined))?.isFile() !== true)
-      throw usageError(`there is no file ${path}`, where)
-    const start = Buffer.concat(await createReadStream(path, { end: 2 ** 18 }).toArray())
+      throw usageError(`there is no file ${path}`, whereToFind)
+    const start = Buffer.concat(await createReadStream(path, { end: chunkBytes }).toArray())
     const { data } = headerSchema.safeParse(parsed(start.toString().split('\n', 1)[0] ?? ''))
     if (data !== undefined) return new UndoFile(path, data)
-    const isUtf16 = start.subarray(0, 4).includes(0) && start.subarray(0, 4).includes('{')
-    throw invalid(path, isUtf16 ? 'it was converted to UTF-16' : 'its first line is not from keys restore')
+    throw invalid(path, hasUtf16Mark(start) ? 'it was converted to UTF-16' : 'its first line is not from keys restore')
   }
 
-  /** The oldest first. */
+  /** The files of the cluster's interrupted restores, the oldest first. */
   static async unfinished(folder: string, cluster: string): Promise<UndoFile[]> {
     const names = readdirSync(folder).filter((name) => name.endsWith('.undo') && existsSync(marker(join(folder, name))))
     const files = await Promise.all(names.toSorted().map((name) => UndoFile.read(join(folder, name))))
@@ -111,15 +137,17 @@ export class UndoFile {
   async begin(): Promise<void> {
     const { cluster, time } = this.header
     const path = join(dirname(this.path), `${cluster}-keys-${time.replaceAll(/[:.]/g, '-')}.undo`)
+    prepareSecretFile(path)
     renamePath(this.path, path)
     this.path = path
-    createFile({ path: marker(path), content: '', mode: 0o600 })
+    createFile({ path: marker(path), content: '' })
   }
 
   discard(): Promise<void> {
     return rm(this.path, { force: true })
   }
 
+  /** Removes the marker of an unfinished restore. The file stays, for `--undo`. */
   async finish(): Promise<void> {
     syncPath(this.path)
     removePath(marker(this.path))
@@ -128,6 +156,7 @@ export class UndoFile {
   async *steps(): AsyncGenerator<NumberedStep> {
     let index = -1
     for await (const line of this.#lines()) {
+      // Skip the header.
       if (index++ === -1) continue
       if (line.trimEnd() === `{"steps":${index - 1}}`) return
       const { data } = stepSchema.safeParse(parsed(line))
@@ -138,8 +167,8 @@ export class UndoFile {
     throw invalid(this.path, `it is damaged or incomplete at line ${index + 1}`)
   }
 
-  async progress(): Promise<Progress> {
-    const progress: Progress = {
+  async progress(): Promise<UndoProgress> {
+    const progress: UndoProgress = {
       sent: 0,
       outcomes: new Map(),
       conflicts: new Set(),
@@ -158,8 +187,8 @@ export class UndoFile {
     return progress
   }
 
-  /** Empty for the files of 1.1.0 and earlier. */
-  async standing(): Promise<Standing> {
+  /** Reads the keys that needed no write. Files that etcd-deploy 1.1.0 or earlier has written list none. */
+  async standing(): Promise<UnchangedKeys> {
     const standing = new Map<string, number>()
     for await (const line of this.#lines()) {
       const entry = line.startsWith('[null,') ? standingSchema.safeParse(parsed(line)).data : undefined
@@ -168,10 +197,14 @@ export class UndoFile {
     return standing
   }
 
-  /** An entry `sent` is on the disk before `record` resolves, so no write can be forgotten. */
-  async recording<T>(work: (record: (entry: Entry) => Promise<void>) => Promise<T>): Promise<T> {
+  /**
+   * Lets `work` append progress entries. A `sent` entry is synced before `record` resolves, so that a crash cannot hide
+   * a write.
+   */
+  async recording<T>(work: (record: (entry: ProgressEntry) => Promise<void>) => Promise<T>): Promise<T> {
     const handle: FileHandle = await open(this.path, 'a')
     try {
+      // End a line that a crash may have cut off.
       await handle.appendFile('\n')
       return await work(async (entry) => {
         await handle.appendFile(`${JSON.stringify(entry)}\n`)
@@ -185,7 +218,7 @@ export class UndoFile {
   /** Unlike readline, this reads only as fast as the caller takes the lines. */
   async *#lines(): AsyncGenerator<string> {
     let rest = ''
-    for await (const text of createReadStream(this.path, { encoding: 'utf8', highWaterMark: 2 ** 18 })) {
+    for await (const text of createReadStream(this.path, { encoding: 'utf8', highWaterMark: chunkBytes })) {
       const lines = (rest + String(text)).split(/\r?\n/)
       rest = lines.pop() ?? ''
       if (rest.length > longestLine) throw invalid(this.path, 'one of its lines is too long')
@@ -196,7 +229,7 @@ export class UndoFile {
 }
 
 const stepSchema = z.tuple([z.string().min(1), z.int().min(0), z.string().nullable(), z.string().nullable()])
-/** `null` distinguishes it from a step. */
+/** A key that needs no write, and its revision. The leading `null` distinguishes the line from a step. */
 const standingSchema = z.tuple([z.null(), z.string(), z.int()])
 const entrySchema = z.union([
   z.object({ sent: z.int() }),
@@ -211,29 +244,29 @@ const entrySchema = z.union([
     pauses: z.array(z.int()).optional(),
   }),
 ])
-/** Two values in base64, each three times as large as the largest request that etcd recommends. */
+/** Enough for a step with two values in base64, each three times the largest request that etcd recommends. */
 const longestLine = 80 * 2 ** 20
-const where = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
+const whereToFind = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
 
 async function* textOf(
   header: Header,
   steps: AsyncIterable<KeyWrite>,
   remarks: Remarks,
-  standing: Standing,
+  standing: UnchangedKeys,
 ): AsyncGenerator<string> {
   let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
   let count = 0
   for await (const { key, guard, before, after } of steps) {
     text += `${JSON.stringify([key.toString('base64'), guard, before?.toString('base64'), after?.toString('base64')])}\n`
     count++
-    if (text.length < 2 ** 18) continue
+    if (text.length < chunkBytes) continue
     yield text
     text = ''
   }
   text += `{"steps":${count}}\n${JSON.stringify(remarks)}\n`
   for (const entry of standing) {
     text += `${JSON.stringify([null, ...entry])}\n`
-    if (text.length < 2 ** 18) continue
+    if (text.length < chunkBytes) continue
     yield text
     text = ''
   }
@@ -257,5 +290,5 @@ function marker(path: string): string {
 }
 
 function invalid(path: string, why: string): DeployError {
-  return usageError(`${path} is not a valid undo file: ${why}`, `use the file unchanged; ${where}`)
+  return usageError(`${path} is not a valid undo file: ${why}`, `use the file unchanged; ${whereToFind}`)
 }

@@ -1,49 +1,56 @@
 import pLimit from 'p-limit'
 
 import type { KvClient } from '#etcd/kv/client.ts'
-import { eachKey, type Keys } from '#features/past/api.ts'
+import { eachKey, type WantedKeys } from '#features/past/api.ts'
 import { markedObject } from '../kubernetes/stored.ts'
 import type { Selection } from '../selection.ts'
-import type { Plan } from './plan.ts'
+import type { KeyRestorePlan } from './plan.ts'
 import type { UndoFile } from './undo-file.ts'
 
-/** The keys of the past that are gone or marked for deletion at the end of a restore. */
+/**
+ * The keys that should exist at the end of a restore, but are deleted, or marked for deletion by a Kubernetes
+ * `deletionTimestamp`.
+ */
 export interface Lost {
-  /** The restore has written them. */
+  /** Keys that the restore has written. */
   again: Buffer[]
-  /** They still existed at the comparison. */
+  /** Keys that needed no write, because they still existed at the comparison. */
   later: Buffer[]
 }
 
-/** Waits, and compares the keys with the past again. While the number of lost keys grows, it waits a few more times. */
+/**
+ * After a restore, finds the keys that a client has deleted meanwhile. While their number grows, it waits and looks
+ * again, up to five times. `file` records the writes of the restore, and `standing` has the keys that needed none.
+ */
 export async function findLost(
   kv: KvClient,
-  selection: Selection & Keys,
-  { file, standing }: Pick<Plan, 'file' | 'standing'>,
+  selection: Selection & WantedKeys,
+  { file, standing }: Pick<KeyRestorePlan, 'file' | 'standing'>,
   wait: () => Promise<void>,
 ): Promise<Lost> {
   const [written] = await Promise.all([writtenKeys(file), wait()])
   const expected = new Map([...standing, ...written])
-  let count = 0
+  let lostBefore = 0
   for (let round = 1; ; round++) {
-    const lost = await lostOf(kv, selection, expected)
-    if (lost.length === count || round === 5) {
+    const lost = await readLostKeys(kv, selection, expected)
+    if (lost.length === lostBefore || round === 5) {
       const keys = (isWritten: boolean): Buffer[] =>
         lost.filter((name) => written.has(name) === isWritten).map((name) => Buffer.from(name, 'latin1'))
       return { again: keys(true), later: keys(false) }
     }
-    count = lost.length
+    lostBefore = lost.length
     await wait()
   }
 }
 
-/** `expected`: for each key, a revision at which it existed without a mark. */
-async function lostOf(
+/** `expected` has, for each key, a revision at which it existed and was not marked for deletion. */
+async function readLostKeys(
   kv: KvClient,
-  selection: Selection & Keys,
+  selection: Selection & WantedKeys,
   expected: ReadonlyMap<string, number>,
 ): Promise<string[]> {
-  const [lost, changed]: [Set<string>, string[]] = [new Set(expected.keys()), []]
+  const lost: Set<string> = new Set(expected.keys())
+  const changed: string[] = []
   const { revision } = await kv.head()
   await eachKey(kv, selection, { revision, keysOnly: true }, ({ key, createRevision, modRevision }) => {
     const name = key.toString('latin1')
@@ -51,6 +58,7 @@ async function lostOf(
     // A key that was created later has been deleted in between.
     if (createRevision > known) return
     lost.delete(name)
+    // Only a Kubernetes object that has changed since then can have got a mark for deletion, so read just those.
     if (modRevision > known && name.startsWith(selection.root)) changed.push(name)
   })
   await pLimit(8).map(changed, async (name) => {
@@ -60,7 +68,7 @@ async function lostOf(
   return [...lost]
 }
 
-/** The revision of each write, also of earlier runs. */
+/** The keys that this run or an interrupted one has put, each with the revision of that write. */
 async function writtenKeys(file: UndoFile): Promise<Map<string, number>> {
   const { outcomes } = await file.progress()
   const written = new Map<string, number>()

@@ -6,8 +6,9 @@ import type { TxnAnswer } from '#etcd/kv/messages.ts'
 import type { KeyValue, Transaction, Write } from '#etcd/kv/model.ts'
 import { gainsMark } from '../kubernetes/stored.ts'
 import { isSame, requestBytes } from './steps.ts'
-import type { Entry, NumberedStep, UndoFile } from './undo-file.ts'
+import type { ProgressEntry, NumberedStep, UndoFile } from './undo-file.ts'
 
+/** The limits for one transaction, within every member's `--max-txn-ops` and `--max-request-bytes`. */
 export interface Limits {
   operations: number
   requestBytes: number
@@ -22,51 +23,59 @@ export interface Writing {
 export interface Hooks {
   /** Receives the number of steps that this run has finished. */
   onProgress: (done: number) => void
-  /** The steps after the first pause wait for it. */
+  /** A plan may have pauses between its steps, so that Kubernetes can catch up. This runs after the first pause. */
   afterFirstPause?: () => Promise<void>
 }
 
-export interface Written {
+export interface WriteResult {
   /** Also counts the writes of earlier runs. */
   written: number
   /**
-   * The keys that another client has written since the comparison, also those of earlier runs. They were left as they
-   * are.
+   * The keys that were left alone, in this run or an earlier one, because a client has written them since the planning.
    */
   conflicts: Buffer[]
   /** The keys that etcd has rejected for their size. */
   tooLarge: Buffer[]
 }
 
-/** Enough to hide the latency of the connection, and few enough to leave the cluster to its clients. */
+/**
+ * The number of parallel transactions: enough to hide the latency, and few enough to leave the cluster to its clients.
+ */
 const inFlight = 4
 /** How long to retry a write. This is enough for an election, or for a member to catch up. */
 const patienceMs = 60_000
 
-/** Writes the steps that have no outcome yet, in guarded transactions, and records each outcome in the file. */
-export async function writeSteps(file: UndoFile, writing: Writing & Hooks): Promise<Written> {
-  const { sent, outcomes, conflicts, remarks } = await file.progress()
-  const pauses = new Set(remarks.pauses)
-  const result: Written = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
-  if (conflicts.size > 0)
+/**
+ * Writes the steps of `keys restore` that have no outcome yet. A step is one put or delete. Its guard is the
+ * `modRevision` that the key had when the restore was planned, so that no later write of a client is overwritten.
+ * `file` lists the steps, and records each outcome: the revision of the write, or 0 if another client was faster.
+ */
+export async function writeSteps(file: UndoFile, writing: Writing & Hooks): Promise<WriteResult> {
+  const { sent: sentByEarlierRuns, outcomes, conflicts: earlierConflicts, remarks } = await file.progress()
+  const stepsAfterPause = new Set(remarks.pauses)
+  const result: WriteResult = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
+  if (earlierConflicts.size > 0)
     for await (const { index, key } of file.steps())
-      if (conflicts.has(index) && outcomes.get(index) === 0) result.conflicts.push(key)
-  const batches = batchesOf(file.steps(), outcomes, pauses, writing.limits)
+      if (earlierConflicts.has(index) && outcomes.get(index) === 0) result.conflicts.push(key)
+  const batches = batchesOf(file.steps(), outcomes, stepsAfterPause, writing.limits)
   let done = 0
   await file.recording(async (record) => {
     const work = async (): Promise<void> => {
       // If one worker fails, it ends the generator for all.
       for await (const batch of batches) {
+        // `remarks.pauses` has a step's index once for each second to wait before it, so that Kubernetes can catch up.
         const seconds = remarks.pauses?.filter((index) => index === batch[0]?.index).length
         if (seconds) await sleep(1000 * seconds)
         writing.signal.throwIfAborted()
         if (seconds && batch[0]?.index === remarks.pauses?.[0]) await writing.afterFirstPause?.()
+        // Record this before the request, so that a later run knows which steps may have been applied.
         await record({ sent: (batch.at(-1)?.index ?? 0) + 1 })
-        await writeBatch({ ...writing, record, result }, batch, sent)
+        await writeBatch({ ...writing, record, result }, batch, sentByEarlierRuns)
         writing.onProgress((done += batch.length))
       }
     }
-    // etcd applies overlapping requests in any order.
+    // A plan with `pauses` must be written in order. It gets one worker, as etcd applies overlapping requests in any
+    // order.
     const workers = await Promise.allSettled(Array.from({ length: remarks.pauses === undefined ? inFlight : 1 }, work))
     for (const worker of workers) if (worker.status === 'rejected') throw worker.reason
   })
@@ -80,9 +89,9 @@ export async function writeAgain(
   writing: Writing,
 ): Promise<Set<number>> {
   const written = new Set<number>()
-  const result: Written = { written: 0, conflicts: [], tooLarge: [] }
+  const result: WriteResult = { written: 0, conflicts: [], tooLarge: [] }
   await file.recording(async (recordAny) => {
-    const record = async (entry: Entry): Promise<void> => {
+    const record = async (entry: ProgressEntry): Promise<void> => {
       if (!('revision' in entry) || entry.revision === 0) return
       await recordAny(entry)
       for (const index of entry.indexes) written.add(index)
@@ -93,7 +102,7 @@ export async function writeAgain(
   return written
 }
 
-/** A larger step is sent alone. */
+/** The size limit for a batch, which is the steps of one transaction. A larger step is sent alone. */
 export function batchBytesOf(limits: Limits): number {
   return Math.min(512 * 1024, 0.9 * limits.requestBytes)
 }
@@ -101,15 +110,16 @@ export function batchBytesOf(limits: Limits): number {
 async function* batchesOf(
   steps: AsyncIterable<NumberedStep> | Iterable<NumberedStep>,
   outcomes: ReadonlyMap<number, number>,
-  pauses: ReadonlySet<number>,
+  stepsAfterPause: ReadonlySet<number>,
   limits: Limits,
 ): AsyncGenerator<NumberedStep[]> {
-  const mostBytes = batchBytesOf(limits)
-  let [batch, sizeBytes]: [NumberedStep[], number] = [[], 0]
+  const maxBytes = batchBytesOf(limits)
+  let batch: NumberedStep[] = []
+  let sizeBytes: number = 0
   for await (const step of steps) {
     if (outcomes.has(step.index)) continue
-    const isFull = batch.length >= limits.operations || sizeBytes + requestBytes(step) > mostBytes
-    if (batch.length > 0 && (isFull || pauses.has(step.index))) {
+    const isFull = batch.length >= limits.operations || sizeBytes + requestBytes(step) > maxBytes
+    if (batch.length > 0 && (isFull || stepsAfterPause.has(step.index))) {
       yield batch
       ;[batch, sizeBytes] = [[], 0]
     }
@@ -120,12 +130,15 @@ async function* batchesOf(
 }
 
 interface Run extends Writing {
-  record: (entry: Entry) => Promise<void>
-  result: Written
+  record: (entry: ProgressEntry) => Promise<void>
+  result: WriteResult
 }
 
-/** The steps below `unsure` may have been applied already, by a request whose answer was lost. */
-async function writeBatch(run: Run, batch: readonly NumberedStep[], unsure: number): Promise<void> {
+/**
+ * Writes a batch as one transaction, and repeats it without the steps whose guards fail. The steps with an index below
+ * `uncertainBelow` may have been applied already, by a request whose answer was lost.
+ */
+async function writeBatch(run: Run, batch: readonly NumberedStep[], uncertainBelow: number): Promise<void> {
   const { kv, record, result, signal } = run
   const deadlineMs = performance.now() + patienceMs
   for (let steps = batch; steps.length > 0;) {
@@ -133,9 +146,10 @@ async function writeBatch(run: Run, batch: readonly NumberedStep[], unsure: numb
     try {
       answer = await send(kv, steps)
     } catch (error) {
-      if (failedWith(error, 'too-large')) return writeHalves(run, steps, unsure)
+      if (failedWith(error, 'too-large')) return writeHalves(run, steps, uncertainBelow)
       if (!failedWith(error, 'unavailable') || performance.now() > deadlineMs) throw error
-      unsure = Infinity
+      // The failed request may have been applied, so all steps of this batch are uncertain now.
+      uncertainBelow = Infinity
       await sleep(500)
       signal.throwIfAborted()
       continue
@@ -144,11 +158,14 @@ async function writeBatch(run: Run, batch: readonly NumberedStep[], unsure: numb
       result.written += steps.length
       return record({ revision: answer.revision, indexes: steps.map(({ index }) => index) })
     }
-    steps = await withoutConflicts(run, steps, answer, unsure)
+    steps = await withoutConflicts(run, steps, answer, uncertainBelow)
   }
 }
 
-/** The largest values fit only into a plain put. Their guard is checked before it, and in the history after it. */
+/**
+ * Sends the steps as one transaction. A value that is too large for a transaction is sent as a plain put: its guard is
+ * checked before the put, and again in the history afterwards.
+ */
 async function send(kv: Writing['kv'], steps: readonly NumberedStep[]): Promise<TxnAnswer> {
   const transaction = transactionOf(steps)
   try {
@@ -160,8 +177,8 @@ async function send(kv: Writing['kv'], steps: readonly NumberedStep[]): Promise<
     const checked = await kv.txn({ ...transaction, writes: [] })
     if (!checked.succeeded) return checked
     const revision = await kv.put(key, after)
-    const { kvs: found } = await kv.range({ key }, { revision: revision - 1 })
-    const [replaced] = found
+    const { kvs: previous } = await kv.range({ key }, { revision: revision - 1 })
+    const [replaced] = previous
     if ((replaced?.modRevision ?? 0) === guard) return { succeeded: true, revision, found: [] }
     // Another client has written between the check and the put, and its write must stay.
     const write: Write = replaced === undefined ? { type: 'delete', key } : { type: 'put', ...replaced }
@@ -169,50 +186,55 @@ async function send(kv: Writing['kv'], steps: readonly NumberedStep[]): Promise<
       if (!failedWith(failure, 'too-large') || replaced === undefined) throw failure
       return kv.put(key, replaced.value)
     })
-    return { succeeded: false, revision, found }
+    return { succeeded: false, revision, found: previous }
   }
 }
 
-/** A member may have lower limits than its settings show. */
-async function writeHalves(run: Run, steps: readonly NumberedStep[], unsure: number): Promise<void> {
+/** Splits a batch that etcd has rejected as too large, since a member may have lower limits than its settings show. */
+async function writeHalves(run: Run, steps: readonly NumberedStep[], uncertainBelow: number): Promise<void> {
   if (steps.length === 1) return void run.result.tooLarge.push(...steps.map(({ key }) => key))
-  await writeBatch(run, steps.slice(0, steps.length >> 1), unsure)
-  await writeBatch(run, steps.slice(steps.length >> 1), unsure)
+  await writeBatch(run, steps.slice(0, steps.length >> 1), uncertainBelow)
+  await writeBatch(run, steps.slice(steps.length >> 1), uncertainBelow)
 }
 
 /** Records the steps whose guards have failed, and returns the others. */
 async function withoutConflicts(
   { record, result }: Run,
-  sent: readonly NumberedStep[],
+  batch: readonly NumberedStep[],
   answer: TxnAnswer,
-  unsure: number,
+  uncertainBelow: number,
 ): Promise<NumberedStep[]> {
-  const found = new Map(answer.found.map((each) => [each.key.toString('latin1'), each]))
-  const presentOf = ({ key }: NumberedStep) => found.get(key.toString('latin1'))
-  const steps = sent.map((step) => withNewGuard(step, presentOf(step)))
-  const holds = (step: NumberedStep): boolean => (presentOf(step)?.modRevision ?? 0) === step.guard
+  const presentByKey = new Map(answer.found.map((each) => [each.key.toString('latin1'), each]))
+  const presentOf = ({ key }: NumberedStep) => presentByKey.get(key.toString('latin1'))
+  const steps = batch.map((step) => withNewGuard(step, presentOf(step)))
+  const guardHolds = (step: NumberedStep): boolean => (presentOf(step)?.modRevision ?? 0) === step.guard
   const conflicts: NumberedStep[] = []
-  const outcomes = Map.groupBy(
-    steps.filter((step) => !holds(step)),
+  const failedByOutcome = Map.groupBy(
+    steps.filter((step) => !guardHolds(step)),
     (step) => {
       const present = presentOf(step)
       const isAsWanted = isSame(present?.value, step.after) && !present?.lease
       if (!isAsWanted) conflicts.push(step)
-      return isAsWanted && step.index < unsure ? (present?.modRevision ?? answer.revision) : 0
+      // If the key has the wanted value and an earlier request may have written it, count it as our write.
+      return isAsWanted && step.index < uncertainBelow ? (present?.modRevision ?? answer.revision) : 0
     },
   )
   result.conflicts.push(...conflicts.map(({ key }) => key))
   if (conflicts.length > 0) await record({ conflicts: conflicts.map(({ index }) => index) })
-  for (const [revision, own] of outcomes) {
-    if (revision > 0) result.written += own.length
-    await record({ revision, indexes: own.map(({ index }) => index) })
+  for (const [revision, group] of failedByOutcome) {
+    if (revision > 0) result.written += group.length
+    await record({ revision, indexes: group.map(({ index }) => index) })
   }
-  return steps.filter(holds)
+  return steps.filter(guardHolds)
 }
 
-/** A deletion that is to be cancelled may have made progress since the comparison. That is no write that must stay. */
+/**
+ * A step may cancel the deletion of a Kubernetes object. If Kubernetes has continued that deletion since the planning,
+ * the guard fails although no client has written anything worth keeping. Returns such a step with a current guard.
+ */
 function withNewGuard(step: NumberedStep, present: KeyValue | undefined): NumberedStep {
   const { before, after } = step
+  // A step cancels a deletion if the value that it replaces has a `deletionTimestamp`, and the restored one has none.
   if (before === undefined || after === undefined || !gainsMark(after, before)) return step
   return present === undefined || gainsMark(after, present.value) ? { ...step, guard: present?.modRevision ?? 0 } : step
 }
@@ -221,6 +243,7 @@ function transactionOf(steps: readonly NumberedStep[]): Transaction {
   return {
     guards: steps.map(({ key, guard }) => ({ key, modRevision: guard })),
     writes: steps.map(({ key, after }) => (after ? { type: 'put', key, value: after } : { type: 'delete', key })),
+    // If a guard fails, these keys are read instead, and come back in `found`.
     otherwise: steps.map(({ key }) => key),
   }
 }

@@ -6,9 +6,9 @@ import { notConfirmed } from '#session/confirm.ts'
 import { withLocalSession, type LocalSession } from '#session/local-session.ts'
 import type { MaintainOptions } from '../command.ts'
 import { dayS, intervals, intervalText } from '../interval.ts'
-import { ownCronLines, removeCronLines } from './crontab.ts'
-import { cronLine, jobOf, type Job } from './job.ts'
-import { ownScheduler } from './own-scheduler.ts'
+import { readOwnCronLines, removeCronLines } from './crontab.ts'
+import { cronLine, jobOf, type MaintainJob } from './job.ts'
+import { localScheduler } from './own-scheduler.ts'
 import type { Scheduler } from './scheduler.ts'
 import { stableProgram } from './stable-paths.ts'
 import { runTrial } from './trial.ts'
@@ -24,16 +24,21 @@ export interface ScheduleJson {
   cron: string | null
 }
 
+/**
+ * Runs `maintain --install`: tries `maintain` once as a scheduler would start it, then installs a timer on this
+ * machine. If the machine cannot keep a timer, prints a line for the crontab instead. A dry run prints the timer's
+ * files.
+ */
 export function install(options: MaintainOptions): Promise<ExitCode> {
   return withLocalSession(options, async (session) => {
     const { cluster, printNote } = session
     const program = stableProgram()
     const job = jobOf(cluster, program)
     refuseUnfit(job, options.every)
-    const scheduler = ownScheduler(cluster.name)
+    const scheduler = localScheduler(cluster.name)
     const mayChange = options.dryRun !== true
     const obstacle = await scheduler.obstacle({ mayChange })
-    if (obstacle === undefined && mayChange) await confirmOther(session, job, scheduler)
+    if (obstacle === undefined && mayChange) await confirmReplacing(session, job, scheduler)
     printNote('trial: maintain --dry-run, without a terminal, an SSH agent or your variables')
     const { status, findings } = await runTrial(job, obstacle === undefined ? scheduler : undefined)
     printNote('the trial has logged in to all hosts, and has read the secrets')
@@ -45,7 +50,7 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
     if (obstacle !== undefined) {
       output.cron = cronLine(job, everyS)
       printNote(`no timer was installed: ${obstacle}`)
-      const previous = await ownCronLines(job)
+      const previous = await readOwnCronLines(job)
       for (const line of previous) printNote(`your crontab has: ${line}`)
       printNote(
         previous.length > 0 ? 'replace it with this line (crontab -e):' : 'add this line to your crontab (crontab -e):',
@@ -64,19 +69,19 @@ export function install(options: MaintainOptions): Promise<ExitCode> {
   })
 }
 
-function refuseUnfit({ words, environment }: Job, everyS: number | undefined): void {
+function refuseUnfit({ words, environment }: MaintainJob, everyS: number | undefined): void {
   if (everyS !== undefined && !intervals.includes(everyS))
     throw usageError(
       `a timer cannot keep the interval ${intervalText(everyS)}`,
       `leave out --every, or choose one of: ${intervals.map(intervalText).join(', ')}`,
     )
-  const odd = [...words, ...Object.values(environment)].find((text) => /\p{Cc}/u.test(text))
-  if (odd !== undefined)
-    throw usageError(`a schedule cannot name ${JSON.stringify(odd)}`, 'use paths without control characters')
+  const invalid = [...words, ...Object.values(environment)].find((text) => /\p{Cc}/u.test(text))
+  if (invalid !== undefined)
+    throw usageError(`a schedule cannot name ${JSON.stringify(invalid)}`, 'use paths without control characters')
 }
 
-/** Two inventories may use the same name for their clusters. */
-async function confirmOther({ ask }: LocalSession, job: Job, scheduler: Scheduler): Promise<void> {
+/** Asks before it replaces the timer of another inventory, whose cluster may have the same name. */
+async function confirmReplacing({ ask }: LocalSession, job: MaintainJob, scheduler: Scheduler): Promise<void> {
   const { service } = scheduler
   const text = await readFile(service, 'utf8').catch(() => undefined)
   if (text === undefined || scheduler.isFor(job, text)) return

@@ -8,20 +8,21 @@ import type { Cluster } from '#inventory/model.ts'
 import { dayS, intervalText, longestRunS } from '../interval.ts'
 import { stableProgram } from './stable-paths.ts'
 
-/** How a schedule starts `maintain`. */
-export interface Job {
+/** How a systemd timer or cron starts `etcd-deploy maintain`, the command for routine work such as renewals. */
+export interface MaintainJob {
   cluster: string
   inventory: string
   directory: string
-  /** The words without options. */
+  /** The command line, without options. */
   words: string[]
-  /** It has no secrets, and no SSH agent, which ends with the user's session. */
+  /** Contains no secrets, and no SSH agent, which ends with the user's session. */
   environment: Record<string, string>
 }
 
-export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>, program = stableProgram()): Job {
+/** Builds the job for a cluster. `program` has the command line and the PATH with which to start etcd-deploy. */
+export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>, program = stableProgram()): MaintainJob {
   const variables: NodeJS.ProcessEnv = { ...process.env, PATH: program.searchPath }
-  const kept = ['PATH', 'XDG_CACHE_HOME', 'XDG_STATE_HOME'].flatMap((key) => {
+  const passedOn = ['PATH', 'XDG_CACHE_HOME', 'XDG_STATE_HOME'].flatMap((key) => {
     const value = variables[key]
     return value === undefined ? [] : [[key, value] as const]
   })
@@ -30,28 +31,37 @@ export function jobOf({ name, file }: Pick<Cluster, 'name' | 'file'>, program = 
     inventory: file,
     directory: dirname(file),
     words: [...program.words, 'maintain', file],
-    environment: { HOME: homedir(), ...Object.fromEntries(kept) },
+    environment: { HOME: homedir(), ...Object.fromEntries(passedOn) },
   }
 }
 
-/** The mark by which a unit is recognised as that of this inventory. */
-export function markOf({ inventory }: Job): string {
+/** The comment at the top of each unit file, by which it is recognised as that of this inventory. */
+export function markOf({ inventory }: MaintainJob): string {
   return `# Written by etcd-deploy maintain --install for ${JSON.stringify(inventory)}\n`
 }
 
+/** The time that a run gets to stop itself after its own limit, before systemd ends it. */
+const stopMarginS = 120
+
 /**
- * The type is `simple`, because systemd before 244 refuses to restart a `oneshot` service. The time limit ends a run
- * that cannot stop itself.
+ * The service unit for a run every `everyS` seconds. Its type is `simple`, because systemd before 244 refuses to
+ * restart a `oneshot` service. The time limit ends a run that cannot stop itself. A failed run is retried only if the
+ * next regular one is at least an hour away.
  */
-export function serviceText(job: Job, everyS: number, secretsFile: string): string {
-  const own = ['Type=simple', `RuntimeMaxSec=${longestRunS(everyS) + 120}s`, ...(everyS >= 3600 ? retries : [])]
-  return unitText(job, ['--every', intervalText(everyS)], secretsFile, own)
+export function maintainServiceText(job: MaintainJob, everyS: number, secretsFile: string): string {
+  const serviceLines = [
+    'Type=simple',
+    `RuntimeMaxSec=${longestRunS(everyS) + stopMarginS}s`,
+    ...(everyS >= 3600 ? retries : []),
+  ]
+  return maintainUnitText(job, ['--every', intervalText(everyS)], secretsFile, serviceLines)
 }
 
 /**
- * After a boot or a suspend, the missed run may start before the network works: a user's systemd has no
- * `network-online.target`. The start limit ends the retries of a lasting failure. It holds for the timer too, so it
- * must pass before the next regular run.
+ * A run that was missed during a shutdown or suspend may start before the network works, as a user's systemd has no
+ * `network-online.target`. So failed runs are retried, except after `exitCode.differs`, which means that a person is
+ * needed. The start limit ends the retries of a lasting failure. It also blocks starts by the timer, so its interval is
+ * shorter than an hour.
  */
 const retries = [
   'Restart=on-failure',
@@ -61,8 +71,17 @@ const retries = [
   'StartLimitBurst=6',
 ]
 
-/** `own`: the first settings of the service. */
-export function unitText(job: Job, options: readonly string[], secretsFile: string, own: readonly string[]): string {
+/**
+ * Builds the service unit. `serviceLines` are the first settings of the section [Service]. In the arguments of
+ * `ExecStart`, each `$` is doubled, so that systemd expands no variable. `secretsFile` is an optional file in which the
+ * user can set variables with secrets.
+ */
+export function maintainUnitText(
+  job: MaintainJob,
+  options: readonly string[],
+  secretsFile: string,
+  serviceLines: readonly string[],
+): string {
   const words = [...job.words, ...options]
   return `${markOf(job)}[Unit]
 Description=Maintain the etcd cluster ${job.cluster}
@@ -70,7 +89,7 @@ Wants=network-online.target
 After=network-online.target
 
 [Service]
-${own.join('\n')}
+${serviceLines.join('\n')}
 ExecStart=${words.map((word, index) => unitWord(index === 0 ? word : word.replaceAll('$', '$$$$'))).join(' ')}
 WorkingDirectory=${withoutSpecifiers(job.directory)}
 Environment=${Object.entries(job.environment)
@@ -82,7 +101,7 @@ UnsetEnvironment=SSH_AUTH_SOCK
 }
 
 /** `Persistent` makes up for a run that was missed while the machine was off. */
-export function timerText(job: Job, everyS: number): string {
+export function maintainTimerText(job: MaintainJob, everyS: number): string {
   return `${markOf(job)}[Unit]
 Description=Maintain the etcd cluster ${job.cluster} every ${intervalText(everyS)}
 
@@ -96,8 +115,8 @@ WantedBy=timers.target
 `
 }
 
-/** Cron has no shorter interval than a minute. */
-export function cronLine(job: Job, wantedS: number): string {
+/** The line for the crontab. An interval below a minute is rounded up, as cron has no shorter one. */
+export function cronLine(job: MaintainJob, wantedS: number): string {
   const everyS = Math.max(60, wantedS)
   const minute = minuteOf(job)
   const hours = everyS === dayS ? `0${nightHour}` : `*/${everyS / 3600}`
@@ -120,13 +139,14 @@ export function cronLine(job: Job, wantedS: number): string {
 /** Vixie cron and most of its descendants read a command into a buffer of 1,000 bytes (`MAX_COMMAND`). */
 const longestCronCommand = 990
 
+/** The local hour of a daily run. */
 export const nightHour = 3
 
 /**
  * Returns the schedule in UTC. In local time, systemd skips the hour that is repeated in autumn, and skips a whole day
  * if the hour of the nightly run does not exist in spring.
  */
-function calendarOf(job: Job, everyS: number): string {
+function calendarOf(job: MaintainJob, everyS: number): string {
   if (everyS < 60) return `*:*:0/${everyS}`
   if (everyS < 3600) return `*:0/${everyS / 60}:00`
   const night = new Date()
@@ -135,8 +155,11 @@ function calendarOf(job: Job, everyS: number): string {
   return `${time}:00`
 }
 
-/** Clusters that share hosts or clients should not all restart members at the same moment. */
-export function minuteOf({ cluster }: Job): number {
+/**
+ * Derives the minute of the runs from the cluster's name, so that clusters that share hosts or clients do not all
+ * restart members at the same moment.
+ */
+export function minuteOf({ cluster }: MaintainJob): number {
   return createHash('sha256').update(cluster).digest().readUInt16BE() % 60
 }
 

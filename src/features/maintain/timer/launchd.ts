@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { makeDirectory, removePath, writeFiles } from '#base/durable-files.ts'
 import { ownUser } from '#base/own-user.ts'
 import { intervalText } from '../interval.ts'
-import type { Job } from './job.ts'
+import type { MaintainJob } from './job.ts'
 import { agentText, isAgentFor } from './launch-agent.ts'
 import { mustRun, readOutput, runProgram, type Output } from './programs.ts'
 import type { Scheduler } from './scheduler.ts'
@@ -32,7 +32,7 @@ export function launchdScheduler(label: string): Scheduler {
     files: (job, everyS) => {
       const options = ['--every', intervalText(everyS)]
       const content = agentText(job, { label, options, secretsFile, stdout: log, stderr: log, everyS })
-      return [{ path: plist, content, mode: 0o644 }]
+      return [{ path: plist, content, publicMode: 0o644 }]
     },
     runOnce: (job, options) => runOnce(job, options, `${label}-trial-${process.pid}`, secretsFile),
     start: async () => {
@@ -49,16 +49,25 @@ export function launchdScheduler(label: string): Scheduler {
   }
 }
 
+const trialTimeoutS = 480
+const unloadTimeoutS = 30
+
 /** Loads a temporary agent, because macOS may deny it directories and networks that the terminal can use. */
-async function runOnce(job: Job, options: readonly string[], label: string, secretsFile: string): Promise<Output> {
+async function runOnce(
+  job: MaintainJob,
+  options: readonly string[],
+  label: string,
+  secretsFile: string,
+): Promise<Output> {
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-trial-'))
-  const [plist, endFile] = [join(folder, `${label}.plist`), join(folder, 'ended')]
+  const plist = join(folder, `${label}.plist`)
+  const endFile = join(folder, 'ended')
   const output = { stdout: join(folder, 'stdout'), stderr: join(folder, 'stderr') }
   try {
     const content = agentText(job, { label, options, secretsFile, endFile, ...output })
-    writeFiles([{ path: plist, content, mode: 0o644 }])
+    writeFiles([{ path: plist, content, publicMode: 0o644 }])
     await mustRun(['launchctl', 'bootstrap', domain(), plist])
-    await waitUntil(() => existsSync(endFile), 480)
+    await waitUntil(() => existsSync(endFile), trialTimeoutS)
     return await readOutput(output)
   } finally {
     await unload(label)
@@ -70,7 +79,8 @@ async function runOnce(job: Job, options: readonly string[], label: string, secr
 async function unload(label: string): Promise<void> {
   const target = `${domain()}/${label}`
   await runProgram(['launchctl', 'bootout', target])
-  if (!(await waitUntil(async () => !(await exists(target)), 30))) await mustRun(['launchctl', 'bootout', target])
+  if (!(await waitUntil(async () => !(await exists(target)), unloadTimeoutS)))
+    await mustRun(['launchctl', 'bootout', target])
 }
 
 function domain(): string {

@@ -9,18 +9,18 @@ export interface Output {
   stderr: string
 }
 
-interface Ended extends Output {
+interface ProgramResult extends Output {
   /** Null if the program is missing or was killed. */
   code: number | null
 }
 
 type Options = SpawnOptions & { input?: string }
 
-/** Runs a program of the controller. A failure is a result. */
+/** Runs a program of the controller. Returns a failure instead of throwing. */
 export async function runProgram(
   [program = '', ...args]: readonly string[],
   { input = '', ...options }: Options = {},
-): Promise<Ended> {
+): Promise<ProgramResult> {
   // If the program is missing, Node never clears the timer of `timeout`, which then keeps this process alive.
   const child = spawn(program, args, { signal: AbortSignal.timeout(600_000), ...options, stdio: 'pipe' })
   // The exit code reports a program that ends without reading.

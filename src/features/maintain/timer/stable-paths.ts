@@ -13,6 +13,7 @@ export interface StableProgram {
 /** Returns the real path of an existing file. */
 type Resolve = (path: string) => string | undefined
 
+/** Finds paths of Node.js and of this program that will still exist after an update or a reboot, for use in a timer. */
 export function stableProgram(
   { node, script, searchPath } = {
     node: process.execPath,
@@ -22,7 +23,7 @@ export function stableProgram(
   resolve: Resolve = realPath,
 ): StableProgram {
   // fnm gives each shell its own link, which ends at the latest with a reboot.
-  const folders = searchPath?.split(delimiter).map((each) => (ofOneShell.test(each) ? (resolve(each) ?? each) : each))
+  const folders = searchPath?.split(delimiter).map((each) => (perShellPath.test(each) ? (resolve(each) ?? each) : each))
   const stable = (path: string): Stable => stablePath(path, folders ?? [], resolve)
   let parts = [stable(node), stable(script)]
   // A tarball is unpacked into a directory with its version, but the user's link to its launcher follows an update.
@@ -43,36 +44,43 @@ interface Stable {
   risk?: string
 }
 
-function stablePath(given: string, folders: readonly string[], resolve: Resolve): Stable {
-  const real = resolve(given) ?? given
-  if (inCache.test(real))
+/**
+ * Looks for another path to the same file that has no version in it. If there is none, returns the real path and its
+ * risk.
+ */
+function stablePath(original: string, folders: readonly string[], resolve: Resolve): Stable {
+  const real = resolve(original) ?? original
+  if (cachePath.test(real))
     return {
       path: real,
       risk: 'is in a cache: install etcd-deploy and Node.js permanently, then run this command again',
     }
   // An alias such as `default` is worse than the real path: it may switch to a Node.js that is too old, or that lacks
   // the global packages.
-  const candidates = ofVersionManager.test(real)
+  const candidates = versionManagerPath.test(real)
     ? []
     : [
-        given,
+        original,
         ...updatedLinks.map(([pattern, link]) => real.replace(pattern, link)),
-        ...folders.filter((folder) => isAbsolute(folder)).map((folder) => join(folder, basename(given))),
+        ...folders.filter((folder) => isAbsolute(folder)).map((folder) => join(folder, basename(original))),
       ]
-  const path = candidates.find((each) => !ofOneShell.test(each) && !ofOneVersion.test(each) && resolve(each) === real)
+  const path = candidates.find(
+    (each) => !perShellPath.test(each) && !versionedPath.test(each) && resolve(each) === real,
+  )
   if (path !== undefined) return { path }
   return { path: real, risk: 'belongs to one version: run this command again when you replace or remove that version' }
 }
 
-const ofOneShell = /\/fnm_multishells\//
+const perShellPath = /\/fnm_multishells\//
 
 /** The caches of npx, pnpm dlx, yarn dlx and bunx. */
-const inCache = /\/(_npx|pnpm\/dlx|dlx-\d+|bunx-[^/]+)\//
+const cachePath = /\/(_npx|pnpm\/dlx|dlx-\d+|bunx-[^/]+)\//
 
 /** nvm, fnm, Volta, asdf and mise, nodenv. */
-const ofVersionManager = /\/(versions\/node|node-versions|tools\/image\/node|installs\/node(js)?|\.nodenv\/versions)\//
+const versionManagerPath =
+  /\/(versions\/node|node-versions|tools\/image\/node|installs\/node(js)?|\.nodenv\/versions)\//
 
-const ofOneVersion = /\d\.\d+\.\d[^/]*\/|\/snap\/[^/]+\/x?\d+\/|^\/nix\/store\//
+const versionedPath = /\d\.\d+\.\d[^/]*\/|\/snap\/[^/]+\/x?\d+\/|^\/nix\/store\//
 
 /** The links that Homebrew, snap and pnpm point to the new version before they delete the old one. */
 const updatedLinks: [RegExp, string][] = [

@@ -2,7 +2,7 @@ import { DeployError, DeployErrors, exitCode, type ErrorJson } from '#base/error
 import { ownUser } from '#base/own-user.ts'
 import type { RunEvent } from '#engine/events.ts'
 import type { MaintainJson } from '../command.ts'
-import type { Job } from './job.ts'
+import type { MaintainJob } from './job.ts'
 import { runProgram, type Output } from './programs.ts'
 import type { Scheduler } from './scheduler.ts'
 
@@ -10,11 +10,12 @@ import type { Scheduler } from './scheduler.ts'
  * Runs `maintain --dry-run` as the schedule will run it: without a terminal, an agent or the user's variables, and in
  * the scheduler if one is given.
  */
-export async function runTrial(job: Job, scheduler: Scheduler | undefined): Promise<MaintainJson> {
+export async function runTrial(job: MaintainJob, scheduler: Scheduler | undefined): Promise<MaintainJson> {
   if (scheduler !== undefined) return outcomeOf(await scheduler.runOnce(job, trialOptions), scheduler)
   const { username } = ownUser()
   const env = { ...job.environment, LOGNAME: username, USER: username }
   return outcomeOf(
+    // `detached` starts a new session, which has no terminal to ask for a password.
     await runProgram([...job.words, ...trialOptions], { cwd: job.directory, env, detached: true }),
     scheduler,
   )
@@ -22,7 +23,10 @@ export async function runTrial(job: Job, scheduler: Scheduler | undefined): Prom
 
 const trialOptions = ['--dry-run', '--try-signer', '--json']
 
-/** Findings do not fail the trial: a cluster with problems needs its renewals too. */
+/**
+ * Reads the result from the trial's JSON lines, or throws its error. Problems of the cluster that the result reports do
+ * not fail the trial: such a cluster needs its renewals too.
+ */
 export function outcomeOf(
   { stdout, stderr }: Output,
   scheduler: Pick<Scheduler, 'secretsFile'> | undefined,

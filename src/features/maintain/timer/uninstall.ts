@@ -7,7 +7,7 @@ import { withSession, type Session } from '#session/session.ts'
 import { removeRecord } from '../last-run.ts'
 import { removeCronLines } from './crontab.ts'
 import { jobOf } from './job.ts'
-import { ownScheduler } from './own-scheduler.ts'
+import { localScheduler } from './own-scheduler.ts'
 
 export function uninstall(options: CommonOptions): Promise<ExitCode> {
   let notes: string[] | undefined
@@ -33,7 +33,8 @@ export function uninstall(options: CommonOptions): Promise<ExitCode> {
 
 /** Returns a note for each timer and line of the crontab that this inventory had. */
 async function removeSchedules(cluster: Cluster): Promise<string[]> {
-  const [job, scheduler] = [jobOf(cluster), ownScheduler(cluster.name)]
+  const job = jobOf(cluster)
+  const scheduler = localScheduler(cluster.name)
   const hasTimer = scheduler.isFor(job, await readFile(scheduler.service, 'utf8').catch(() => ''))
   if (hasTimer) await scheduler.remove()
   return [...(hasTimer ? [`removed ${scheduler.timer}`] : []), ...(await removeCronLines(job))]

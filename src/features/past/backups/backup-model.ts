@@ -1,4 +1,4 @@
-/** One backup on a host, as the job has described it. */
+/** One backup on a host, as the host's backup job has described it in an .info file. */
 export interface BackupJson {
   /** Unique on all hosts: `backup fetch` takes it. */
   name: string
@@ -12,7 +12,7 @@ export interface BackupJson {
   sizeBytes: number
   /** The time of the last test that restored it. Null if there was none, or if the backup is suspect. */
   tested: string | null
-  /** The time when `copyWith` copied it. Null if it did not. */
+  /** The time when the user's `copyWith` command copied it elsewhere. Null if it did not. */
   copied: string | null
   /** True if the last attempt to copy it has failed. */
   copyFailed: boolean
@@ -27,7 +27,7 @@ export interface BackupJson {
   suspect: string | null
   /** True if its time is later than that of the controller, so a clock was wrong. */
   isFutureDated: boolean
-  /** Set if many keys were deleted after this backup. */
+  /** Set if many keys were deleted between this backup and the next. */
   drop: KeyDrop | null
   /** True if the cluster had keys of the v2 API, which no backup contains. */
   lacksV2Keys: boolean
@@ -41,9 +41,13 @@ export interface BackupJson {
   }
 }
 
-/** `latest`: the newest backup with its journal. `no-journal`: that backup alone. `other`: a moment, or named data. */
+/**
+ * What a restore was asked for. `latest`: the newest backup with its journal, the saved log of later writes.
+ * `no-journal`: that backup alone. `other`: a moment, or named data.
+ */
 export type RestoreRequest = 'latest' | 'no-journal' | 'other'
 
+/** A large fall in the number of keys between two backups. It may be an accident, so the earlier one is kept longer. */
 export interface KeyDrop {
   /** The number of keys that were left. */
   keys: number
@@ -56,6 +60,7 @@ export interface KeyDrop {
 /** The backups of one host, and the state of its jobs. */
 export type BackupHost = ListedHost | UnreadHost
 
+/** A host whose backups could not be listed. */
 export interface UnreadHost {
   host: string
   /** The cause. */
@@ -63,10 +68,11 @@ export interface UnreadHost {
   isUnreachable?: true
 }
 
+/** A host that has listed its backups. */
 export interface ListedHost {
   host: string
   backups: BackupJson[]
-  /** The files that are left out, as `CLUSTER-ID/NAME.db`. These texts of the host are not checked. */
+  /** The files that are left out, as `CLUSTER-ID/NAME.db`. These names come from the host, and are not validated. */
   ignored?: string[]
   /** Undefined if the host could not measure it. */
   disk: BackupDisk | undefined
@@ -78,6 +84,7 @@ export interface ListedHost {
   failed: { backup: string | undefined; test: string | undefined }
 }
 
+/** The file system of a host's backup directory. */
 export interface BackupDisk {
   freeBytes: number
   /** The size of the file system. */

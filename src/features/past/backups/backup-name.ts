@@ -3,10 +3,10 @@ import { join } from 'node:path'
 import type { Session } from '#session/session.ts'
 import type { BackupJson } from './backup-model.ts'
 
-/** A name becomes part of a path on the controller, and a word in suggested commands. */
+/** The allowed names of backups. A name becomes part of a path on the controller, and a word in suggested commands. */
 export const plainName = /^[A-Za-z0-9][\w.-]{0,120}$/
 
-/** The job begins each name with the time. Other names are those of backups that a user has renamed. */
+/** The backup job begins each name with the time. Other names are those of backups that a user has renamed. */
 export function beginsWithTime(word: string): boolean {
   return /^\d{4}-\d\d-\d\dT/.test(word)
 }
@@ -19,7 +19,10 @@ export function backupName(word: string): string | undefined {
 
 type Named = Pick<BackupJson, 'name' | 'time'>
 
-/** A user may give several backups the same name, and a host could choose that of a snapshot on the controller. */
+/**
+ * Puts the time before a name that lacks it. A user may give several backups the same name, and a host could otherwise
+ * choose the name of a snapshot on the controller.
+ */
 export function uniqueName({ name, time }: Named): string {
   return beginsWithTime(name) ? name : `${time.replaceAll(':', '-')}-${name}`
 }

@@ -17,7 +17,7 @@ export function withDrops(backups: readonly BackupJson[]): BackupJson[] {
   })
 }
 
-/** A quarter of the keys, and at least ten, or all. */
+/** A drop is the loss of all keys, or of a quarter of them and at least ten. */
 function isDrop(before: number, after: number): boolean {
   const lost = before - after
   return lost > 0 && 4 * lost >= before && (lost >= 10 || after === 0)

@@ -6,9 +6,11 @@ import { plainName } from './backup-name.ts'
 
 /** Parses the output of list-backups.sh. A host is not trusted, so each value must match its pattern below. */
 export function parseBackups(cluster: Cluster, host: string, output: string, nowMs: number): ListedHost {
+  // The output begins with facts about the host. Each line `info=PATH` then begins the description of one backup.
   const [head = '', ...descriptions] = `\n${output}`.split(/\n(?=info=)/)
-  const facts = new Fields(head)
-  const [backups, ignored]: [BackupJson[], string[]] = [[], []]
+  const hostFacts = new FieldLines(head)
+  const backups: BackupJson[] = []
+  const ignored: string[] = []
   for (const description of descriptions) {
     const [, clusterId = '', name = ''] =
       /^info=.*\/([^/\n]+)\/([^/\n]+)\.info(?:\n|$)/.exec(description.slice(0, 5000)) ?? []
@@ -16,16 +18,16 @@ export function parseBackups(cluster: Cluster, host: string, output: string, now
     if (backup === undefined) ignored.push(`${clusterId}/${name}.db`)
     else backups.push(backup)
   }
-  const directory = facts.matching('directory', /^(missing|read-only)$/)
-  const stopped = ['backup', 'backup-test'].filter((job) => facts.has(`${job}-timer`))
+  const directory = hostFacts.matching('directory', /^(missing|read-only)$/)
+  const stoppedTimers = ['backup', 'backup-test'].filter((job) => hostFacts.has(`${job}-timer`))
   return {
     host,
     backups,
     ...(ignored.length > 0 && { ignored }),
-    disk: diskOf(facts),
+    disk: diskOf(hostFacts),
     ...(directory !== null && { directory: directory as 'missing' | 'read-only' }),
-    ...(stopped.length > 0 && { stoppedTimers: stopped }),
-    failed: { backup: facts.sentence('backup') ?? undefined, test: facts.sentence('backup-test') ?? undefined },
+    ...(stoppedTimers.length > 0 && { stoppedTimers }),
+    failed: { backup: hostFacts.sentence('backup') ?? undefined, test: hostFacts.sentence('backup-test') ?? undefined },
   }
 }
 
@@ -37,29 +39,37 @@ const memberPattern = /^[A-Za-z0-9][\w.-]{0,62}$/
 const urlPattern = /^https?:\/\/[\w.:[\]-]{1,260}$/
 
 interface Described extends Pick<BackupJson, 'host' | 'clusterId' | 'name'> {
-  /** The text of the .info file. Those of earlier releases lack some fields, and a copy may have none. */
+  /** The text of the backup's .info file. Earlier releases of etcd-deploy wrote fewer fields; a copy may lack it. */
   description: string | undefined
 }
 
-/** Returns undefined for an unsafe name or cluster ID, and for a renamed backup without a valid description. */
+/**
+ * Describes one backup from its name and its .info file. Returns undefined for an unsafe name or cluster ID, and for a
+ * renamed backup without a valid description.
+ */
 export function backupOf(cluster: Cluster | undefined, described: Described, nowMs: number): BackupJson | undefined {
   const { host, clusterId, name, description } = described
-  // `recover --from` takes the names of both nodes and backups.
+  // Ignore a backup that has the name of a node, because `recover --from` takes both kinds of names.
   const isNode = cluster?.nodes.some((node) => node.name === name) === true
   if (!plainName.test(name) || isNode || !clusterIdPattern.test(clusterId)) return undefined
-  const facts = new Fields(description ?? '')
-  const [named, revision] = [timeOf(name.slice(0, 20)), facts.number('revision')]
-  const time = facts.time('time') ?? named
-  if (time === null || (named === null && revision === null)) return undefined
+  const facts = new FieldLines(description ?? '')
+  // Unless the user has renamed a backup, its name begins with a time such as 2026-01-31T12-00-00Z.
+  const timeInName = timeOf(name.slice(0, 20))
+  const revision = facts.number('revision')
+  const time = facts.time('time') ?? timeInName
+  if (time === null || (timeInName === null && revision === null)) return undefined
   const isFuture = (moment: string | null): boolean => Date.parse(moment ?? '') > nowMs + clockToleranceMs
-  const from = facts.matching('from', urlPattern) ?? ''
+  const memberUrl = facts.matching('from', urlPattern) ?? ''
   const suspect =
     facts.sentence('suspect') ??
     (facts.has('failed') ? `it has failed its test: ${facts.sentence('failed')}` : null) ??
     (description !== undefined && revision === null ? 'its description is damaged' : null)
-  // Without a hash, the test of an earlier release may have compared no keys.
+  // An earlier release of etcd-deploy may have tested a backup without comparing any keys. So a test counts only if it
+  // has compared all keys, or if there was a hash to compare them with.
   const tested = facts.has('all_keys') || facts.has('hash') ? facts.time('tested') : null
-  const [copied, left] = [facts.time('copied'), facts.number('dropped_to')]
+  const copied = facts.time('copied')
+  // A drop is the deletion of many keys between this backup and the next. This one is then kept for longer.
+  const keysAfterDrop = facts.number('dropped_to')
   const alarm = facts.matching('alarm', /^(CORRUPT|unknown)$/)
   const restore = /^(latest|no-journal|other)(?: (\S+))?$/.exec(facts.sentence('restore') ?? '')
   const differing = (facts.sentence('differs') ?? '').split(', ').filter((member) => memberPattern.test(member))
@@ -77,22 +87,25 @@ export function backupOf(cluster: Cluster | undefined, described: Described, now
     copyFailed: copied === null && facts.has('copy_failed'),
     member:
       facts.matching('member', memberPattern) ??
-      cluster?.nodes.find((node) => clientUrls(cluster, node).includes(from))?.name ??
-      from,
+      cluster?.nodes.find((node) => clientUrls(cluster, node).includes(memberUrl))?.name ??
+      memberUrl,
     comparedWith: facts.matching('compared', memberPattern),
     notChecked: facts.sentence('uncompared') ?? (alarm === 'unknown' ? 'the alarms could not be read' : null),
     savedDuringCorrupt: alarm === 'CORRUPT',
     suspect,
     isFutureDated: isFuture(time),
     drop:
-      left === null ? null : { keys: left, time: facts.time('dropped') ?? time, keptUntil: facts.time('kept_until') },
+      keysAfterDrop === null
+        ? null
+        : { keys: keysAfterDrop, time: facts.time('dropped') ?? time, keptUntil: facts.time('kept_until') },
     lacksV2Keys: facts.has('v2'),
     ...(differing.length > 0 && { differingMembers: differing }),
     ...(restore && { restore: { request: restore[1] as RestoreRequest, sourceTime: timeOf(restore[2] ?? '') } }),
   }
 }
 
-function diskOf(facts: Fields): BackupDisk | undefined {
+function diskOf(facts: FieldLines): BackupDisk | undefined {
+  // The host reports KiB.
   const [free, reserve, database, journal, total] = ['free', 'reserve', 'database', 'journal', 'total'].map(
     (field) => facts.number(field) ?? undefined,
   )
@@ -113,14 +126,15 @@ export function timeOf(text: string): string | null {
   return Number.isNaN(Date.parse(time)) ? null : time
 }
 
-/** Lines `field=value`. The last line of a field counts, and a value that does not match its pattern is null. */
-export class Fields {
+/** Reads lines `field=value`. If a field is repeated, the last line counts. An invalid value is returned as null. */
+export class FieldLines {
   readonly #values = new Map<string, string>()
 
   constructor(text: string) {
     for (const line of text.split('\n')) {
-      const at = line.indexOf('=')
-      if (at > 0) this.#values.set(line.slice(0, at).trim(), line.slice(at + 1, at + 2000).trim())
+      const separator = line.indexOf('=')
+      if (separator > 0)
+        this.#values.set(line.slice(0, separator).trim(), line.slice(separator + 1, separator + 2000).trim())
     }
   }
 
@@ -133,7 +147,7 @@ export class Fields {
     return pattern.test(value) ? value : null
   }
 
-  /** With 15 digits, the sum of a few numbers is still exact. */
+  /** Accepts at most 15 digits, so that the sum of a few numbers is still exact. */
   number(field: string): number | null {
     const digits = this.matching(field, /^\d{1,15}$/)
     return digits === null ? null : Number(digits)

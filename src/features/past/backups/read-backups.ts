@@ -11,13 +11,13 @@ import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
 import type { BackupHost, BackupJson, UnreadHost } from './backup-model.ts'
 import { beginsWithTime } from './backup-name.ts'
-import { newestFirst } from './choose-backup.ts'
+import { newestBackupsFirst } from './choose-backup.ts'
 import { parseBackups } from './parse-backups.ts'
 
 type Context = Pick<Session, 'cluster' | 'connections' | 'signal'>
-type Warning = Context & Pick<Session, 'emit'>
+type EmittingContext = Context & Pick<Session, 'emit'>
 
-export interface Listing {
+export interface BackupListing {
   /** The newest first. */
   backups: BackupJson[]
   /** These hosts may have further backups. */
@@ -25,35 +25,36 @@ export interface Listing {
 }
 
 /** Reads the backups on all hosts. Warns about hosts that answer, but cannot list them. */
-export async function readListing(session: Warning): Promise<Listing> {
+export async function readListing(session: EmittingContext): Promise<BackupListing> {
   const hosts = await readBackupHosts(session)
   for (const { error } of listingWarnings(hosts)) session.emit({ type: 'warning', ...warningOf(error) })
-  return listingOf(hosts)
+  return backupListing(hosts)
 }
 
-/**
- * Lists the backups without the hosts that could not be read. Do not use it to conclude that a backup does not exist.
- */
-export async function readBackups(session: Warning): Promise<BackupJson[]> {
+/** Like `readListing`, but silent about which hosts were not read. So a backup that it lacks may still exist. */
+export async function readBackups(session: EmittingContext): Promise<BackupJson[]> {
   return (await readListing(session)).backups
 }
 
-/** An argument that is no file may be the name of a backup, but only if the cluster has backups. */
+/**
+ * For an argument that may be a file or the name of a backup, and for which no file exists. Throws if it cannot be a
+ * backup either: it has a slash, or backups are off and it does not begin with a time as their names do.
+ */
 export function refuseMissingFile({ backup }: Cluster, name: string): void {
   if (name.includes('/') || (backup === undefined && !beginsWithTime(name)))
     throw usageError(`there is no file ${name}`, 'check the path')
 }
 
-export async function findBackup(session: Warning, name: string): Promise<BackupJson> {
+export async function findBackup(session: EmittingContext, name: string): Promise<BackupJson> {
   const { backups, unread } = await readListing(session)
-  const found = backups.find((each) => each.name === name.replace(/\.db$/, ''))
-  if (found !== undefined) return found
+  const backup = backups.find((each) => each.name === name.replace(/\.db$/, ''))
+  if (backup !== undefined) return backup
   refuseUnknown(unread, `a backup ${name}`)
   const noFile = beginsWithTime(name) ? '' : `there is no file ${name}, and `
   throw usageError(`${noFile}no host has a backup ${name}`, `to see all backups: ${suggest`backup list`}`)
 }
 
-/** Call this before an error says that no host has `what`. */
+/** Throws if a host could not be read. Call this before reporting that no host has `what`. */
 export function refuseUnknown(unread: readonly UnreadHost[], what: string): void {
   if (unread.length === 0) return
   throw new DeployError({
@@ -65,15 +66,15 @@ export function refuseUnknown(unread: readonly UnreadHost[], what: string): void
   })
 }
 
-/** Returns an entry for every host, also for one that cannot be reached. */
+/** Lists the backups of each host. A host that cannot list them gets an entry with the reason, `notListed`. */
 export function readBackupHosts({ cluster, connections, signal }: Context): Promise<BackupHost[]> {
-  const { directory } = neededBackup(cluster)
+  const { directory } = requireBackupSettings(cluster)
   const options = { what: 'list the backups', signal, timeoutMs: 30_000 }
   return Promise.all(
     [...connections].map(async ([host, connection]): Promise<BackupHost> => {
       if (connection.kind !== 'connected') return { host, notListed: connection.error.message, isUnreachable: true }
       const { data, wal = '' } = clusterOn(cluster, host).paths
-      const script = { text: list, args: [directory, data, wal, cluster.service.name] }
+      const script = { text: listScript, args: [directory, data, wal, cluster.service.name] }
       try {
         const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
         if (code === 0) return parseBackups(cluster, host, stdout, Date.now())
@@ -86,14 +87,17 @@ export function readBackupHosts({ cluster, connections, signal }: Context): Prom
   )
 }
 
-export function listingOf(hosts: readonly BackupHost[]): Listing {
+export function backupListing(hosts: readonly BackupHost[]): BackupListing {
   return {
-    backups: newestFirst(hosts.flatMap((host) => ('backups' in host ? host.backups : []))),
+    backups: newestBackupsFirst(hosts.flatMap((host) => ('backups' in host ? host.backups : []))),
     unread: hosts.filter((host) => 'notListed' in host),
   }
 }
 
-/** Each command reports unreachable hosts itself. */
+/**
+ * Warns of hosts that could not list their backups, and of ignored files. Each command reports unreachable hosts
+ * itself.
+ */
 export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
   return hosts.flatMap((each) => {
     const next = `fix that on the host, then: ${suggest`backup list`}`
@@ -115,10 +119,14 @@ export function listingWarnings(hosts: readonly BackupHost[]): Problem[] {
 
 /** The path of a backup on its host. */
 export function pathOf(cluster: Cluster, { clusterId, name }: Pick<BackupJson, 'clusterId' | 'name'>): string {
-  return `${neededBackup(cluster).directory}/${clusterId}/${name}.db`
+  return `${requireBackupSettings(cluster).directory}/${clusterId}/${name}.db`
 }
 
-export function neededBackup({ backup, noBackup, file }: Cluster): NonNullable<Cluster['backup']> {
+/**
+ * Returns the backup settings. Throws if backups are off: by the inventory, or because their default directory collides
+ * with another path.
+ */
+export function requireBackupSettings({ backup, noBackup, file }: Cluster): NonNullable<Cluster['backup']> {
   if (backup !== undefined) return backup
   if (typeof noBackup === 'object')
     throw usageError(
@@ -128,4 +136,4 @@ export function neededBackup({ backup, noBackup, file }: Cluster): NonNullable<C
   throw usageError(`${file} turns backups off`, `remove backup: false, then run: ${suggest`up`}`)
 }
 
-const list = shellFile(import.meta.url, './list-backups.sh')
+const listScript = shellFile(import.meta.url, './list-backups.sh')

@@ -1,4 +1,4 @@
-import { createReadStream, createWriteStream } from 'node:fs'
+import { createReadStream } from 'node:fs'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
@@ -7,6 +7,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip, createZstdDecompress } from 'node:zlib'
 
 import { DeployError, usageError } from '#base/errors.ts'
+import { createSecretFile } from '#base/secret-files.ts'
 
 /** A snapshot that can be read. `remove` deletes it if it was unpacked for this run. */
 export interface Unpacked {
@@ -16,13 +17,13 @@ export interface Unpacked {
 
 /** Unpacks a snapshot that was saved with gzip or zstd, or by K3s as zip. Other files are used as they are. */
 export async function unpackedSnapshot(file: string): Promise<Unpacked> {
-  const source = await sourceOf(file)
+  const source = await openUnpacking(file)
   if (source === undefined) return { path: file, remove: () => Promise.resolve() }
   const folder = await mkdtemp(join(tmpdir(), 'etcd-deploy-'))
   const path = join(folder, basename(file).replace(/\.(gz|zst|zip)$/, ''))
   const remove = (): Promise<void> => rm(folder, { recursive: true, force: true })
   try {
-    await pipeline(source, createWriteStream(path, { mode: 0o600 }))
+    await pipeline(source, (await createSecretFile(path)).createWriteStream())
     return { path, remove }
   } catch (cause) {
     await remove()
@@ -35,15 +36,15 @@ export async function unpackedSnapshot(file: string): Promise<Unpacked> {
   }
 }
 
-async function sourceOf(file: string): Promise<Readable | undefined> {
-  const start = await firstBytes(file)
-  if (start.startsWith('1f8b')) return createReadStream(file).pipe(createGunzip())
-  if (start.startsWith('28b52ffd')) return createReadStream(file).pipe(createZstdDecompress())
-  return start.startsWith('504b0304') ? onlyEntry(file) : undefined
+async function openUnpacking(file: string): Promise<Readable | undefined> {
+  const magicNumber = await readFirstBytes(file)
+  if (magicNumber.startsWith('1f8b')) return createReadStream(file).pipe(createGunzip())
+  if (magicNumber.startsWith('28b52ffd')) return createReadStream(file).pipe(createZstdDecompress())
+  return magicNumber.startsWith('504b0304') ? onlyEntry(file) : undefined
 }
 
-/** Empty if the file cannot be read: then the code that needs it explains why. */
-async function firstBytes(file: string): Promise<string> {
+/** The first four bytes in hex. Empty if the file cannot be read, which the snapshot's reader then reports. */
+async function readFirstBytes(file: string): Promise<string> {
   const handle = await open(file, 'r').catch(() => undefined)
   if (handle === undefined) return ''
   try {
@@ -56,7 +57,7 @@ async function firstBytes(file: string): Promise<string> {
   }
 }
 
-/** K3s packs each snapshot alone. */
+/** Opens the first file in a zip archive. K3s puts each snapshot into an archive of its own. */
 async function onlyEntry(file: string): Promise<Readable> {
   const { openPromise } = await import('yauzl')
   const zip = await openPromise(file, { autoClose: true })

@@ -8,81 +8,89 @@ import { reachFrom } from '#features/journal/api.ts'
 import { memberList } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import { eraAt, warnOfOtherEra, type Era } from '../eras.ts'
-import { baseFor, markAt, marksOf, warnOfGap } from '../moments.ts'
-import type { Past, Wanted } from './model.ts'
+import { generationAt, warnOfOtherGeneration, type ClusterGeneration } from '../generations.ts'
+import { baseFor, findMarkAt, readTimeMarks, warnOfGap } from '../moments.ts'
+import type { Past, WantedPast } from './model.ts'
 import { shareNoMember } from './origin.ts'
 import { NotInSnapshot, readBackup, readFrom } from './snapshot.ts'
 import { readRevision, type KeysToSpool } from './spools.ts'
 import type { Timeline } from './timeline.ts'
 
-/** A connection to the cluster that serves. */
+/** A connection to a member of the running cluster. */
 export interface Serving {
   kv: KvClient
   clusterId: string
   /** The newest revision at the time of the connection. */
   revision: number
   observed: ObservedState
-  /** Asks the hosts at its first call. */
+  /** Reads the backups and journals from the hosts at the first call, and caches them. */
   timeline(): Promise<Timeline>
 }
 
-export interface Search extends KeysToSpool {
+export interface PastKeySearch extends KeysToSpool {
   session: Session
   member: Serving
   /** The arguments that select the same keys in a suggested command. */
   args: Suggestion
-  /** Finds marks around a time in the values of etcd's history. */
+  /** Finds the times of revisions around `timeMs` from timestamps in the values, as Kubernetes objects have them. */
   marksInValues?: (kv: KvClient, timeMs: number) => Promise<TimeMark[]>
 }
 
 /**
- * Copies the keys of a moment to the controller, from the cheapest source that has them. Afterwards no compaction can
- * take them away.
+ * Copies the keys as they were at a time, at a revision or in a snapshot into a temporary file on the controller (a
+ * spool), where no compaction can take them away. Uses the cheapest source that has them: etcd's own history, a backup
+ * with the journal (the saved log of later writes), or the history inside a later backup.
  */
-export async function findPast(search: Search, wanted: Wanted): Promise<Past> {
+export async function findPast(search: PastKeySearch, wanted: WantedPast): Promise<Past> {
   if (wanted.kind === 'from') return fromNamed(search, wanted)
   if (wanted.kind === 'time') return atTime(search, wanted)
   const past = await atRevision(search, wanted.revision)
   if (past !== undefined) return past
   const timeline = await search.member.timeline()
-  throw notKept(timeline, eraOf(timeline, wanted), wanted.revision)
+  throw notRestorableError(timeline, generationOf(timeline, wanted), wanted.revision)
 }
 
-/** Returns undefined if no source has the revision. */
-export async function atRevision(search: Search, revision: number): Promise<Past | undefined> {
+/** Like `findPast` for a revision, but returns undefined if no source has it. */
+export async function atRevision(search: PastKeySearch, revision: number): Promise<Past | undefined> {
   const { session, member } = search
-  const kept = revision <= member.revision ? await fromHistory(search, revision) : undefined
-  if (kept !== undefined) return kept
+  const inHistory = revision <= member.revision ? await fromHistory(search, revision) : undefined
+  if (inHistory !== undefined) return inHistory
   const timeline = await member.timeline()
-  const era = eraOf(timeline, { kind: 'revision', revision })
-  if (era === timeline.present && revision > member.revision)
+  const generation = generationOf(timeline, { kind: 'revision', revision })
+  if (generation === timeline.present && revision > member.revision)
     throw usageError(`the cluster has not reached revision ${revision}; its newest is ${member.revision}`)
-  warnOfOtherEra(session, era, timeline.present)
-  return (await fromArchive(search, era, revision)) ?? fromLaterBackup(search, era, revision)
+  warnOfOtherGeneration(session, generation, timeline.present)
+  return (await fromBackupAndJournal(search, generation, revision)) ?? fromLaterBackup(search, generation, revision)
 }
 
-export function eraOf({ eras, present }: Timeline, moment: Moment): Era {
-  return eraAt(eras, moment, present.clusterId) ?? present
+/**
+ * Each restore begins a new generation of the cluster, with a new ID and its own backups (the newest first) and
+ * journal. Returns the one that served at a moment.
+ */
+export function generationOf({ generations, present }: Timeline, moment: Moment): ClusterGeneration {
+  return generationAt(generations, moment, present.clusterId) ?? present
 }
 
-/** Finds the last revision of an era that is known to be earlier than a time, and prints how certain it is. */
+/**
+ * etcd's revisions have no times, so times come from marks: known pairs of a time and a revision. Returns the
+ * generation's last mark before `moment`, and prints how certain it is.
+ */
 export async function markOfTime(
-  { session, member, args, marksInValues }: Pick<Search, 'session' | 'member' | 'args' | 'marksInValues'>,
-  era: Era,
+  { session, member, args, marksInValues }: Pick<PastKeySearch, 'session' | 'member' | 'args' | 'marksInValues'>,
+  generation: ClusterGeneration,
   moment: Extract<Moment, { kind: 'time' }>,
-): Promise<NonNullable<Awaited<ReturnType<typeof markAt>>>> {
+): Promise<NonNullable<Awaited<ReturnType<typeof findMarkAt>>>> {
   const timeline = await member.timeline()
-  const ofValues = era === timeline.present ? await marksInValues?.(member.kv, moment.timeMs) : []
-  const mark = await markAt(session, era, moment, ofValues)
+  const marksFromValues = generation === timeline.present ? await marksInValues?.(member.kv, moment.timeMs) : []
+  const mark = await findMarkAt(session, generation, moment, marksFromValues)
   if (mark === undefined) throw timeUnknown(args, moment.timeMs, timeline)
   return mark
 }
 
-export function timeUnknown(args: Suggestion, timeMs: number, { doubt }: Timeline): DeployError {
+export function timeUnknown(args: Suggestion, timeMs: number, { unreadHostsText }: Timeline): DeployError {
   return refusedError({
     code: 'time-unknown',
-    message: `no revision is known for ${timeText(timeMs)}: etcd's history has no times, and the cluster of that time has no older backup or journal${doubt}`,
+    message: `no revision is known for ${timeText(timeMs)}: etcd's history has no times, and the cluster of that time has no older backup or journal${unreadHostsText}`,
     next: [
       `find the revision before the change: ${suggest`keys log ${args}`}`,
       'then give that revision instead of the time',
@@ -94,11 +102,11 @@ export function timeUnknown(args: Suggestion, timeMs: number, { doubt }: Timelin
  * Reads the keys from the backup or file that the user names. If it has no member in common with the cluster, this only
  * warns, because a restore also gives all members new IDs.
  */
-async function fromNamed(search: Search, wanted: Extract<Wanted, { kind: 'from' }>): Promise<Past> {
+async function fromNamed(search: PastKeySearch, wanted: Extract<WantedPast, { kind: 'from' }>): Promise<Past> {
   const { session, member } = search
   const past = await readFrom(session, wanted, search)
-  const present = (memberList(member.observed) ?? []).map(({ id }) => id)
-  if (shareNoMember(past.memberIds ?? [], present))
+  const presentMemberIds = (memberList(member.observed) ?? []).map(({ id }) => id)
+  if (shareNoMember(past.memberIds ?? [], presentMemberIds))
     session.emit({
       type: 'warning',
       message: `${wanted.from} has no member in common with ${session.cluster.name}: it is from another cluster, or this one was restored or got all new members since then`,
@@ -107,49 +115,57 @@ async function fromNamed(search: Search, wanted: Extract<Wanted, { kind: 'from' 
   return past
 }
 
-async function atTime(search: Search, moment: Extract<Moment, { kind: 'time' }>): Promise<Past> {
+async function atTime(search: PastKeySearch, moment: Extract<Moment, { kind: 'time' }>): Promise<Past> {
   const { session, member } = search
   const timeline = await member.timeline()
-  const era = eraOf(timeline, moment)
-  const mark = await markOfTime(search, era, moment)
-  warnOfOtherEra(session, era, timeline.present)
+  const generation = generationOf(timeline, moment)
+  const mark = await markOfTime(search, generation, moment)
+  warnOfOtherGeneration(session, generation, timeline.present)
   const { revision } = mark
   const exact =
-    (era === timeline.present ? await fromHistory(search, revision) : undefined) ??
-    (await fromArchive(search, era, revision)) ??
-    (await fromLaterBackup(search, era, revision))
+    (generation === timeline.present ? await fromHistory(search, revision) : undefined) ??
+    (await fromBackupAndJournal(search, generation, revision)) ??
+    (await fromLaterBackup(search, generation, revision))
   if (exact !== undefined) {
     const source = { ...exact.source, knownAt: new Date(mark.timeMs).toISOString() }
     return { ...exact, gap: mark.gap, earlyMs: mark.isExact ? 0 : moment.timeMs - mark.timeMs, source }
   }
 
-  // The journal has a gap between the last backup and that mark.
-  const base = era.backups.find((backup) => backup.revision < revision)
-  const past = base && (await fromArchive(search, era, reachFrom(era.journal.spans, base.revision)))
-  if (past === undefined) throw notKept(timeline, era, revision)
-  const end = past.source.revision
-  const gap = await warnOfGap(session, era, end)
-  const { after: knownAt } = timesAround(await marksOf(era, { from: end, to: end }), end + 1)
+  // No source has the exact revision, because the journal has a gap before it. Use the last revision before the gap.
+  const base = generation.backups.find((backup) => backup.revision < revision)
+  const past =
+    base && (await fromBackupAndJournal(search, generation, reachFrom(generation.journal.spans, base.revision)))
+  if (past === undefined) throw notRestorableError(timeline, generation, revision)
+  const lastBeforeGap = past.source.revision
+  const gap = await warnOfGap(session, generation, lastBeforeGap)
+  const { after: knownAt } = timesAround(
+    await readTimeMarks(generation, { from: lastBeforeGap, to: lastBeforeGap }),
+    lastBeforeGap + 1,
+  )
   return { ...past, gap, source: { ...past.source, knownAt } }
 }
 
-function notKept({ present, doubt }: Timeline, era: Era, revision: number): DeployError {
-  const base = era.backups.find((backup) => backup.revision < revision)
-  const gone =
-    era === present
+function notRestorableError(
+  { present, unreadHostsText }: Timeline,
+  generation: ClusterGeneration,
+  revision: number,
+): DeployError {
+  const base = generation.backups.find((backup) => backup.revision < revision)
+  const reason =
+    generation === present
       ? `etcd has compacted revision ${revision}`
-      : `revision ${revision} is of the cluster ${era.clusterId}`
+      : `revision ${revision} is of the cluster ${generation.clusterId}`
   return refusedError({
     code: 'moment-not-restorable',
-    message: `${gone}, and no backup or journal has it${doubt}`,
+    message: `${reason}, and no backup or journal has it${unreadHostsText}`,
     next:
       base === undefined
         ? 'if you have a snapshot, give it with --from FILE instead of --revision'
-        : `the last one before it that is kept: --revision ${reachFrom(era.journal.spans, base.revision)}`,
+        : `the last one before it that is kept: --revision ${reachFrom(generation.journal.spans, base.revision)}`,
   })
 }
 
-async function fromHistory(search: Search, revision: number): Promise<Past | undefined> {
+async function fromHistory(search: PastKeySearch, revision: number): Promise<Past | undefined> {
   const { session, member } = search
   const spool = await task(
     session.emit,
@@ -159,7 +175,11 @@ async function fromHistory(search: Search, revision: number): Promise<Past | und
   return spool && { spool, source: { kind: 'history', revision, name: null, knownAt: null } }
 }
 
-async function fromArchive(search: Search, { backups, journal }: Era, revision: number): Promise<Past | undefined> {
+async function fromBackupAndJournal(
+  search: PastKeySearch,
+  { backups, journal }: ClusterGeneration,
+  revision: number,
+): Promise<Past | undefined> {
   const base = baseFor(revision, backups, journal.spans)
   if (base === undefined) return undefined
   const { spool, source } = await readBackup(search.session, base, undefined, search)
@@ -173,8 +193,12 @@ async function fromArchive(search: Search, { backups, journal }: Era, revision: 
   return { spool, source: { ...source, kind: 'journal', revision } }
 }
 
-/** The first backup after a revision still has it, unless etcd had compacted it before. */
-async function fromLaterBackup(search: Search, { backups }: Era, revision: number): Promise<Past | undefined> {
+/** Reads a revision from the history in the next backup. Returns undefined if etcd had compacted it by then. */
+async function fromLaterBackup(
+  search: PastKeySearch,
+  { backups }: ClusterGeneration,
+  revision: number,
+): Promise<Past | undefined> {
   const later = backups.findLast((backup) => backup.revision > revision)
   try {
     return later && (await readBackup(search.session, later, revision, search))

@@ -5,34 +5,42 @@ import { join } from 'node:path'
 import pLimit from 'p-limit'
 
 import { DeployError } from '#base/errors.ts'
+import { prepareSecretFile } from '#base/secret-files.ts'
 import type { OnKey } from '#engine/task.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
 import { isInSet, type KeyRange, type KeySet, type KeyValue } from '#etcd/kv/model.ts'
 import { KeySpool } from '#etcd/kv/spool.ts'
 
+/**
+ * Creates a spool: a temporary file for keys and values, which may not fit in memory. For the keys in `traced`, it
+ * keeps earlier values too.
+ */
 export type NewSpool = (traced?: KeyRange) => KeySpool
 
-export interface Keys extends KeySet {
+const parallelRanges = 4
+
+export interface WantedKeys extends KeySet {
   /** The keys whose earlier values in a snapshot or the journal are wanted too. */
   traced?: KeyRange
   /** Finds smaller ranges that have all these keys at a revision, so that the member need not send the others. */
   narrow?: (kv: KvClient, revision: number) => Promise<KeyRange[]>
+  /** Called for each key that is read, to show the progress. */
   onKey?: OnKey | undefined
 }
 
-export interface KeysToSpool extends Keys {
+export interface KeysToSpool extends WantedKeys {
   newSpool: NewSpool
 }
 
 /** Reads keys from the member, in no particular order. */
 export async function eachKey(
   kv: KvClient,
-  keys: Keys,
+  keys: WantedKeys,
   options: { revision: number; keysOnly?: boolean },
   take: (each: KeyValue) => void,
 ): Promise<void> {
-  const limit = pLimit(4)
+  const limit = pLimit(parallelRanges)
   const read = async (range: KeyRange): Promise<void> => {
     for await (const page of kv.pages(range, options))
       for (const each of page) {
@@ -41,18 +49,20 @@ export async function eachKey(
       }
   }
   const ranges = (await keys.narrow?.(kv, options.revision)) ?? [keys.range]
-  // No read may outlast a failure, because the caller then closes its files.
+  // Wait for all reads before throwing, because the caller then closes the files that they write to.
   for (const result of await Promise.allSettled(ranges.map((range) => limit(read, range))))
     if (result.status === 'rejected') throw result.reason
 }
 
-/** The files of the spools have no names, so not even a killed run leaves values behind. */
+/**
+ * Gives `work` a factory of spools. Each file is unlinked at once, so that not even a killed run leaves values behind.
+ */
 export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) => Promise<T>): Promise<T> {
   const descriptors: number[] = []
   try {
     return await work((traced) => {
       const path = join(folder, `.keys-${randomBytes(8).toString('hex')}`)
-      const descriptor = openSync(path, 'wx+', 0o600)
+      const descriptor = openSync(path, 'wx+', prepareSecretFile(path))
       descriptors.push(descriptor)
       unlinkSync(path)
       return new KeySpool(descriptor, traced)
@@ -67,7 +77,10 @@ export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) =
   }
 }
 
-/** Returns undefined if etcd compacts the revision before the last page. */
+/**
+ * Copies the keys at a revision from the member into a spool. Returns undefined if etcd compacts that revision
+ * meanwhile.
+ */
 export async function readRevision(
   kv: KvClient,
   reading: KeysToSpool,
@@ -83,12 +96,13 @@ export async function readRevision(
   }
 }
 
-export interface Present {
+export interface PresentKeys {
   revision: number
   spool: KeySpool
 }
 
-export async function readPresent(kv: KvClient, reading: KeysToSpool): Promise<Present> {
+/** Copies the keys at the current revision into a spool. Starts again if etcd compacts that revision meanwhile. */
+export async function readPresentKeys(kv: KvClient, reading: KeysToSpool): Promise<PresentKeys> {
   for (let tries = 0; tries < 3; tries++) {
     const { revision } = await kv.head()
     const spool = await readRevision(kv, reading, revision)

@@ -4,8 +4,14 @@ import { notAskedText, type Span } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
 import { archiveOnHosts } from '../archive.ts'
 import { readListing } from '../backups/read-backups.ts'
-import { farRevisions, readEra, readEras, type Era, type PresentCluster } from '../eras.ts'
-import { marksOf } from '../moments.ts'
+import {
+  farRevisions,
+  readGeneration,
+  readGenerations,
+  type ClusterGeneration,
+  type PresentCluster,
+} from '../generations.ts'
+import { readTimeMarks } from '../moments.ts'
 
 /** The revisions that a restore has skipped. */
 export interface Jump extends Span {
@@ -13,49 +19,61 @@ export interface Jump extends Span {
   earlierClusterId: string | null
 }
 
-/** What the hosts keep of a serving cluster and of those before it. Their journals read like a single one. */
+/**
+ * The history of the serving cluster across restores. Each restore begins a new generation: a cluster with a new ID,
+ * whose revision it usually raises by a large jump. The hosts save each generation's writes in a journal, and this
+ * class presents these journals as a single one.
+ */
 export class Timeline {
-  /** The oldest first. */
-  readonly eras: readonly Era[]
-  readonly present: Era
+  /** All known generations, the oldest first. */
+  readonly generations: readonly ClusterGeneration[]
+  readonly present: ClusterGeneration
   /** A suffix for messages about missing data, which names the hosts that could not be read. */
-  readonly doubt: string
-  /** The present era and its predecessors, the newest first. It ends at a restore that did not raise the revision. */
-  readonly line: Era[] = []
+  readonly unreadHostsText: string
+  /**
+   * The present generation and its predecessors, the newest first, back to a restore that did not raise the revision.
+   */
+  readonly lineage: ClusterGeneration[] = []
   /** The newest first. */
   readonly jumps: Jump[] = []
 
-  constructor(eras: readonly Era[], present: Era, doubt: string) {
-    this.eras = eras
+  constructor(generations: readonly ClusterGeneration[], present: ClusterGeneration, unreadHostsText: string) {
+    this.generations = generations
     this.present = present
-    this.doubt = doubt
-    for (let era: Era | undefined = present; era !== undefined;) {
-      const { first, isRestored, beginMs }: Era = era
-      this.line.push(era)
-      era = eras.findLast((each) => each.beginMs <= beginMs && each.last + farRevisions <= first)
-      const from = (era?.last ?? 1) + 1
-      // If the restored cluster's first backup is gone, assume that the restore raised the revision by the usual
-      // amount.
+    this.unreadHostsText = unreadHostsText
+    // Walk back from the present. `first` and `last` are the lowest and highest known revision of a generation.
+    for (let generation: ClusterGeneration | undefined = present; generation !== undefined;) {
+      const { first, isRestored, beginMs }: ClusterGeneration = generation
+      this.lineage.push(generation)
+      // The predecessor began earlier, and its revisions end far below this generation's. `farRevisions` is half of the
+      // usual jump.
+      generation = generations.findLast((each) => each.beginMs <= beginMs && each.last + farRevisions <= first)
+      const from = (generation?.last ?? 1) + 1
+      // With `isRestored`, a backup from right after the restore shows where the jump has ended. Without that backup,
+      // assume at most the usual jump.
       const to = isRestored ? first : Math.min(first, from - 1 + 2 * farRevisions)
-      if (era !== undefined || (isRestored && first > farRevisions))
-        this.jumps.push({ from, to, earlierClusterId: era?.clusterId ?? null })
+      // A restored cluster with a high first revision has jumped, even if nothing is left of its predecessor.
+      if (generation !== undefined || (isRestored && first > farRevisions))
+        this.jumps.push({ from, to, earlierClusterId: generation?.clusterId ?? null })
     }
   }
 
+  /** The ranges of revisions that the journals have without a gap. */
   get spans(): Span[] {
-    return this.line.flatMap(({ journal }) => journal.spans)
+    return this.lineage.flatMap(({ journal }) => journal.spans)
   }
 
-  /** Both revisions must be in one of the spans. */
+  /** The changes from one revision to another. Both must be in the same span. */
   events(from: number, to: number): AsyncGenerator<KeyEvent[]> {
-    return (this.line.find(({ first }) => first <= from) ?? this.present).journal.events(from, to)
+    return (this.lineage.find(({ first }) => first <= from) ?? this.present).journal.events(from, to)
   }
 
+  /** Pairs of a time and a revision, from the backups and from the journal near these revisions. */
   async marks(span: Span): Promise<TimeMark[]> {
-    return (await Promise.all(this.line.map((era) => marksOf(era, span)))).flat()
+    return (await Promise.all(this.lineage.map((generation) => readTimeMarks(generation, span)))).flat()
   }
 
-  /** The span of `count` revisions that ends with `to`. Those of a jump do not count. */
+  /** The span of `count` revisions that ends with `to`. Revisions that a restore has skipped do not count. */
   lastRevisions(count: number, to: number): Span {
     let from = to - count + 1
     for (const jump of this.jumps) if (from <= jump.to && jump.from <= to) from -= Math.min(to, jump.to) - jump.from + 1
@@ -63,6 +81,7 @@ export class Timeline {
     return { from: Math.max(2, from), to }
   }
 
+  /** Cuts the revisions that restores have skipped out of these spans. */
   withoutJumps(spans: readonly Span[]): Span[] {
     let rest = [...spans]
     for (const jump of this.jumps)
@@ -79,9 +98,10 @@ export class Timeline {
 export async function readTimeline(session: Session, cluster: Required<PresentCluster>): Promise<Timeline> {
   const { backups = [], unread = [] } = session.cluster.backup === undefined ? {} : await readListing(session)
   const archive = archiveOnHosts(session, backups)
-  const eras = await readEras(session, archive, cluster)
+  const generations = await readGenerations(session, archive, cluster)
   const present =
-    eras.find(({ clusterId }) => clusterId === cluster.clusterId) ?? (await readEra(archive, cluster.clusterId))
+    generations.find(({ clusterId }) => clusterId === cluster.clusterId) ??
+    (await readGeneration(archive, cluster.clusterId))
   const notAsked = new Set([...unread.map(({ host }) => host), ...present.journal.notAsked])
-  return new Timeline(eras, present, notAskedText([...notAsked]))
+  return new Timeline(generations, present, notAskedText([...notAsked]))
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { task } from '#engine/task.ts'
-import { presentKeysHashOf } from '#etcd/snapshot/continued-file.ts'
+import { readPresentKeysHash } from '#etcd/snapshot/continued-file.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { reachFrom, replayJournal, type Guess, type Journal, type TtlSources } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
@@ -19,7 +19,8 @@ import { readSnapshot, revisionOfFile } from '../read-snapshot.ts'
 import { ttlSources } from './ttl-sources.ts'
 
 /**
- * Makes a snapshot of a backup and its journal. It stays in the directory for snapshots, as a resumed restore needs it.
+ * Makes a snapshot of a point in time by replaying the journal (the saved log of writes) onto a backup. A test names
+ * its own `testFile`. Otherwise the file stays in the directory for snapshots, as a resumed restore needs it.
  */
 async function replayed(
   session: Session,
@@ -52,7 +53,11 @@ async function replayed(
   return snapshot
 }
 
-/** `file` is the snapshot, if it is made for a restore. That file keeps the locks that the restore leaves out. */
+/**
+ * The warning about leases whose TTL no source knew, so that the replay had to guess it. A key with a short lease
+ * counts as a lock, which a restore may leave out. `file` is the replayed snapshot if it is made for a restore, and
+ * still has these keys.
+ */
 export function guessesWarning(
   guesses: readonly Guess[],
   file: string | undefined,
@@ -70,30 +75,32 @@ export function guessesWarning(
   }
 }
 
+const maxListedGuesses = 8
+
 function guessesText(guesses: readonly Guess[]): string {
   const keysIn = (some: readonly Guess[]): string =>
     countText(
       some.reduce((sum, { keys }) => sum + keys, 0),
       'key',
     )
-  const listed = guesses.slice(0, 8).map((guess) => {
+  const listed = guesses.slice(0, maxListedGuesses).map((guess) => {
     const { prefix, leastS, mostS } = guess
     return `${keysIn([guess])} under ${cleanLine(prefix, 80)} (${leastS === mostS ? '' : `${leastS} to `}${mostS} s)`
   })
-  if (guesses.length > 8) listed.push(`${keysIn(guesses.slice(8))} elsewhere`)
+  if (guesses.length > maxListedGuesses) listed.push(`${keysIn(guesses.slice(maxListedGuesses))} elsewhere`)
   return `the TTL of ${keysIn(guesses)} is unknown, so they may expire too early or too late; the guesses: ${listed.join(', ')}`
 }
 
-/** A name for a file that is deleted after its use. */
+/** A unique path for a temporary snapshot. The caller deletes the file. */
 export function testPath({ state }: Session): string {
   return join(state.snapshotFolder(), `replay.test-${randomBytes(4).toString('hex')}.db`)
 }
 
 /**
- * Proves the journal between two backups: the earlier one with the journal must have the keys, values, revisions and
- * leases of the later one. Takes the backup of the point and the next one, or else the one before it.
+ * Verifies the journal between two backups: the earlier one with the journal must have the keys, values, revisions and
+ * leases of the later one. Uses the backup of the point and the next one, or else the one before it.
  */
-export async function proveJournal(session: Session, { archive, backup, replay }: Point): Promise<void> {
+export async function verifyJournal(session: Session, { archive, backup, replay }: Point): Promise<void> {
   const { emit, signal } = session
   const journal = replay?.journal ?? (await archive.journal(backup.clusterId))
   if (journal.spans.length === 0) return
@@ -108,34 +115,38 @@ export async function proveJournal(session: Session, { archive, backup, replay }
   try {
     const { revision, hash } = await archive.withFile(later, async (snapshot) => ({
       revision: revisionOfFile(snapshot),
-      hash: await presentKeysHashOf(snapshot.file, signal),
+      hash: await readPresentKeysHash(snapshot.file, signal),
     }))
     await replayInto(session, archive, earlier, { journal, revision, file })
-    const both = `at revision ${revision}, ${earlier.name} with the journal`
-    if ((await presentKeysHashOf(file, signal)) !== hash)
+    const replayedText = `at revision ${revision}, ${earlier.name} with the journal`
+    if ((await readPresentKeysHash(file, signal)) !== hash)
       throw new DeployError({
         code: 'journal-differs',
-        message: `${both} has other keys, values or revisions than ${later.name}`,
+        message: `${replayedText} has other keys, values or revisions than ${later.name}`,
         next: [
           `compare the data of all members: ${suggest`status --deep`}`,
           `then save new backups: ${suggest`backup now`}`,
         ],
       })
-    emit({ type: 'note', message: `${both} has the same keys, values and revisions as ${later.name}` })
+    emit({ type: 'note', message: `${replayedText} has the same keys, values and revisions as ${later.name}` })
   } finally {
     rmSync(file, { force: true })
   }
 }
 
+/**
+ * Returns `backup` and its next or previous backup, the older first, if the journal joins them without a gap. `all` has
+ * the newest first. `reachFrom` gives the last revision to which the journal leads from another.
+ */
 function pairAround(
   all: readonly BackupJson[],
   { spans }: Journal,
   backup: BackupJson,
 ): [BackupJson, BackupJson] | undefined {
-  const own = all.filter(({ clusterId, suspect }) => clusterId === backup.clusterId && suspect === null)
-  const next = own.findLast(({ revision }) => revision > backup.revision)
+  const clusterBackups = all.filter(({ clusterId, suspect }) => clusterId === backup.clusterId && suspect === null)
+  const next = clusterBackups.findLast(({ revision }) => revision > backup.revision)
   if (next !== undefined && reachFrom(spans, backup.revision) >= next.revision) return [backup, next]
-  const before = own.find(({ revision }) => revision < backup.revision)
+  const before = clusterBackups.find(({ revision }) => revision < backup.revision)
   return before !== undefined && reachFrom(spans, before.revision) >= backup.revision ? [before, backup] : undefined
 }
 
@@ -158,7 +169,8 @@ function replayInto(
 }
 
 /**
- * The local file with the data of a point. Undefined if it is a backup on a host, which need not pass the controller.
+ * Returns a file on the controller with the data of a point. Returns undefined for a plain backup on a host, which can
+ * be restored without a download. `archive.copies` is set if the backups are in a local directory.
  */
 export async function localData(session: Session, point: Point, file?: string): Promise<SnapshotToRestore | undefined> {
   const { archive, backup, replay } = point

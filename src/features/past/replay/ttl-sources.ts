@@ -2,7 +2,7 @@ import { rmSync, statSync } from 'node:fs'
 
 import { DeployError } from '#base/errors.ts'
 import { inParallel } from '#base/in-parallel.ts'
-import { leaseTtlsOf } from '#etcd/snapshot/continued-file.ts'
+import { readLeaseTtls } from '#etcd/snapshot/continued-file.ts'
 import type { TtlSource, TtlSources, Ttls } from '#features/journal/api.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
@@ -18,8 +18,9 @@ import type { Point } from '../point.ts'
 import { isLargeFile } from '../read-snapshot.ts'
 
 /**
- * The places besides the journal that may know a lease which is newer than the backup. `scratch` is a path for a
- * temporary file.
+ * Replaying the journal (the saved log of writes) onto a backup needs the TTL of each lease that is newer than the
+ * backup. Returns the other sources that may know one: the running cluster, snapshots on the controller, later backups,
+ * and the members' data. `scratch` is a path for a temporary file.
  */
 export function ttlSources(
   session: Session,
@@ -27,46 +28,49 @@ export function ttlSources(
   revision: number,
   scratch: string,
 ): TtlSources {
-  const inFile = (file: string): Promise<Ttls> => leaseTtlsOf(file, session.signal)
+  const inFile = (file: string): Promise<Ttls> => readLeaseTtls(file, session.signal)
   let observed: ObservedState | undefined
-  let hasAnswered = false
-  const running = sourceOf(session, 'the running cluster', async (ids) => {
+  let clusterHasAnswered = false
+  const running = tolerantSource(session, 'the running cluster', async (ids) => {
     observed = await observeHosts(session)
-    const [name] = reachedHosts(observed).find(([, on]) => isHealthy(on)) ?? []
+    const [name] = reachedHosts(observed).find(([, hostState]) => isHealthy(hostState)) ?? []
     if (name === undefined) return new Map()
     const ttls = await askMember(session, name, ids)
-    hasAnswered = true
+    clusterHasAnswered = true
     return ttls
   })
+  // A fallback for when no healthy member has answered. It uses the state that `running` has read.
   const members: TtlSource = {
     get revision() {
       return (observed && highestRevision(observed)) || undefined
     },
-    ...sourceOf(session, 'the data of the members', async () =>
-      hasAnswered || observed === undefined ? new Map() : readMembers(session, observed, scratch),
+    ...tolerantSource(session, 'the data of the members', async () =>
+      clusterHasAnswered || observed === undefined ? new Map() : readMembers(session, observed, scratch),
     ),
   }
-  const later = archive.backups
+  const laterBackups = archive.backups
     .filter((each) => each.clusterId === backup.clusterId && each.suspect === null && each.revision > backup.revision)
     .toSorted((a, b) => a.revision - b.revision)
-  // If any backup has a lease that lives at the revision of the replay, one of the two around that revision has it.
-  const [before, after] = [
-    later.findLast((each) => each.revision < revision),
-    later.find((each) => each.revision >= revision),
-  ]
+  // Only the two backups around the target revision are read: if any backup knows a lease that is alive at that
+  // revision, one of these does.
+  const before = laterBackups.findLast((each) => each.revision < revision)
+  const after = laterBackups.find((each) => each.revision >= revision)
   const backups = [after, before].flatMap((each) => {
     if (each === undefined) return []
     return {
       revision: each.revision,
-      ...sourceOf(session, each.name, () => archive.withFile(each, ({ file }) => inFile(file))),
+      ...tolerantSource(session, each.name, () => archive.withFile(each, ({ file }) => inFile(file))),
     }
   })
-  const saved = savedSince(session, Date.parse(backup.time)).map((file) => sourceOf(session, file, () => inFile(file)))
-  return { running, stored: [...saved, ...backups, members], until: after?.revision }
+  const snapshots = savedSince(session, Date.parse(backup.time)).map((file) =>
+    tolerantSource(session, file, () => inFile(file)),
+  )
+  // The journal is searched for TTLs only up to `until`, as the backup there is the better source.
+  return { running, stored: [...snapshots, ...backups, members], until: after?.revision }
 }
 
-/** A source that fails must not prevent a restore. */
-function sourceOf({ emit, signal }: Session, name: string, read: TtlSource['read']): Pick<TtlSource, 'read'> {
+/** Wraps `read` so that a failure is only a warning, because a missing TTL must not prevent a restore. */
+function tolerantSource({ emit, signal }: Session, name: string, read: TtlSource['read']): Pick<TtlSource, 'read'> {
   return {
     read: (ids) =>
       read(ids).catch((error: unknown) => {
@@ -87,13 +91,15 @@ async function askMember(session: Session, name: string, ids: readonly bigint[])
 }
 
 /**
- * Only a leader reports a TTL. Without one, a member that answers still gives a snapshot. A member that is stopped, or
- * has waited for the quorum since its start, has only its database, and does not write to it.
+ * Reads TTLs from the members' data, for a cluster without a leader, as only a leader reports them. A member that
+ * answers can still save a snapshot. Otherwise the database file is copied: a member that is stopped, or has waited for
+ * the quorum since its start, does not write to it.
  */
 async function readMembers(session: Session, observed: ObservedState, scratch: string): Promise<Ttls> {
   const ttls = new Map<bigint, number>()
-  // The warnings of a snapshot are about a file that the user keeps.
+  // Drop the warnings of saving a snapshot, which only matter for a file that the user keeps.
   const quiet: Session = { ...session, emit: (event) => (event.type === 'warning' ? undefined : session.emit(event)) }
+  // The highest revision is 0 if no member answers.
   const copies =
     highestRevision(observed) > 0
       ? [() => takeSnapshot(quiet, scratch)]
@@ -104,8 +110,8 @@ async function readMembers(session: Session, observed: ObservedState, scratch: s
     for (const copy of copies) {
       rmSync(scratch, { force: true })
       await copy()
-      for (const [id, ttlS] of await leaseTtlsOf(scratch, session.signal)) ttls.set(id, ttlS)
-      // The other members hardly know more, and the cluster is down meanwhile.
+      for (const [id, ttlS] of await readLeaseTtls(scratch, session.signal)) ttls.set(id, ttlS)
+      // Copy only one large database: the other members hardly know more, and the cluster is down meanwhile.
       if (isLargeFile(scratch)) break
     }
     return ttls
@@ -114,7 +120,7 @@ async function readMembers(session: Session, observed: ObservedState, scratch: s
   }
 }
 
-/** The snapshots that `--replace` and other commands have saved before a change. */
+/** The snapshots that commands have saved on the controller as a precaution before a change, since `timeMs`. */
 function savedSince(session: Session, timeMs: number): string[] {
   return savedOnController(session)
     .map(({ path }) => path)

@@ -1,10 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-
 import { DeployError } from '#base/errors.ts'
+import { wait } from '#base/wait.ts'
 import { task } from '#engine/task.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Planning } from '../plan.ts'
-import { placeOfData, type Data } from '../restore/data.ts'
+import { locationOfData, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { toBits } from './current.ts'
 import { decideLocks, type LockDecision } from './decide.ts'
@@ -13,8 +12,12 @@ import { lockMessages, patroniRefusal, allComeBack, clientsMessage, patroniWarni
 import { vaultWaitS, vaultWarning } from './vault.ts'
 
 /**
- * Reads the facts, and waits while only paused clusters of Patroni are at risk. A paused Patroni leaves its keys when it
- * stops, so only their expiry proves that it has stopped.
+ * Reads the facts about the clients' locks (keys with a short lease) in the data that will be restored. `time` is when
+ * the cluster had that data, and `before` is an earlier decision of this run.
+ *
+ * Patroni, which manages the failover of PostgreSQL, must not run during a restore: older state can make it promote a
+ * replica that lags. A paused Patroni leaves its keys behind when it stops, so only their expiry proves that it has
+ * stopped. If all Patroni clusters at risk are paused, this waits for that expiry.
  */
 export async function lockFactsOnceSettled(
   planning: Planning,
@@ -25,12 +28,13 @@ export async function lockFactsOnceSettled(
   const { emit, signal } = planning.session
   let facts = await readLockFacts(planning, data, time, before?.facts)
   const atRisk = decideLocks(facts).patroniAtRisk
-  const waitsS = atRisk.flatMap(({ pausedTtlS }) => pausedTtlS ?? [])
-  if (acceptsRisk(before) || waitsS.length === 0 || waitsS.length < atRisk.length) return facts
-  const endMs = Date.now() + 1000 * (Math.max(...waitsS) + 3)
+  const pausedTtlsS = atRisk.flatMap(({ pausedTtlS }) => pausedTtlS ?? [])
+  const areAllPaused = pausedTtlsS.length > 0 && pausedTtlsS.length === atRisk.length
+  if (acceptsRisk(before) || !areAllPaused) return facts
+  const endMs = Date.now() + 1000 * (Math.max(...pausedTtlsS) + expiryMarginS)
   return task(emit, { id: 'patroni', what: 'wait until the keys of the paused Patroni have expired' }, async () => {
     while (decideLocks(facts).patroniAtRisk.length > 0 && Date.now() < endMs) {
-      await sleep(2000, undefined, { signal }).catch(() => signal.throwIfAborted())
+      await wait(2000, signal)
       facts = await readLockFacts(planning, data, time, facts)
     }
     return facts
@@ -38,22 +42,27 @@ export async function lockFactsOnceSettled(
 }
 
 /**
- * Prints what the decision adds to `before`, and refuses its risks. Only a flag accepts them, because a yes is typed too
- * easily for a loss of the clients' own data. It refuses only while a member serves, so that it never prolongs an outage.
+ * Prints the messages that are new since the decision `before`, and refuses in two cases:
+ * - The locks in the data cannot be read (`unread` is the error), and the old cluster still serves. If it is down, the
+ *   restore goes on, so that the outage is not prolonged.
+ * - Patroni may be running. PostgreSQL can then lose rows, so it takes a flag to accept that, not just a yes.
  */
 export function refuseRiskyLocks(
   { session, allowsRunningPatroni }: Planning,
   decision: LockDecision,
   before?: LockDecision,
 ): void {
-  const { unread, isServing, present } = decision.facts
+  const { unread, isServing, present: liveLocks } = decision.facts
   if (unread !== undefined && isServing) throw unread
   for (const message of lockMessages(decision, before)) session.emit(message)
   if (decision.patroniAtRisk.length > 0 && !allowsRunningPatroni)
-    throw patroniRefusal(decision.patroniAtRisk, present !== undefined)
+    throw patroniRefusal(decision.patroniAtRisk, liveLocks !== undefined)
 }
 
-/** Reads, decides and checks. Call it again after the last question, because locks change hands meanwhile. */
+/**
+ * Decides which locks stay in the restored data, and refuses if that is risky. Call it again after the last question to
+ * the user, because locks change hands meanwhile.
+ */
 export async function settleLocks(
   planning: Planning,
   data: Data,
@@ -65,43 +74,62 @@ export async function settleLocks(
   return decision
 }
 
-/** Returns the part of the last decision that belongs in the record, and leaves a warning if its check could not run. */
-export function recordLocks({ leave }: Planning, { facts, recorded }: LockDecision): LockDecision['recorded'] {
+/**
+ * Returns the part of the last decision that is stored so that the restore can be resumed. If the restore goes on
+ * although the locks could not be read, this also adds a warning to the end of its output.
+ */
+export function recordLocks(
+  { leave: addFinalWarnings }: Planning,
+  { facts, recorded }: LockDecision,
+): LockDecision['recorded'] {
   if (facts.unread === undefined || facts.isServing) return recorded
   const { code, host, message, answered } = facts.unread
   const next = 'keep the clients stopped for 5 minutes, until the old locks have expired'
-  leave([{ error: new DeployError({ code, host, message, answered, next }), warning: true }])
+  addFinalWarnings([{ error: new DeployError({ code, host, message, answered, next }), warning: true }])
   return recorded
 }
 
-/** For the present data of one side of a divided cluster. Its locks are current, but the clients of the other side must notice. */
+/**
+ * Decides the locks when the data comes from one side of a cluster that has split in two. All its locks are up to date
+ * and stay, but under new leases, so that the clients of the other side notice the restore.
+ */
 export async function renewLocks(
   { session, readLocks, allowsOldLocks, earlier }: Planning,
   data: Data,
 ): Promise<LockDecision['recorded']> {
   if (allowsOldLocks) return { locks: undefined }
   // The members are stopped already, so this must not refuse.
-  const stored = await unlessFailing(session, readLocks(placeOfData(data)))
+  const stored = await unlessFailing(session, readLocks(locationOfData(data)))
   if (stored === undefined) session.emit(allComeBack)
   if (stored === undefined || stored.ttls.size === 0) return { locks: undefined }
+  // If Vault holds a lock, etcd must stay down until Vault has stepped down, or it could write secrets with a key that
+  // the data lacks. Keep the waiting time of an interrupted run (`earlier`), if there is one.
   const waitS = earlier?.vaultWaitS ?? vaultWaitS(stored)
   if (waitS !== undefined) session.emit(vaultWarning(waitS))
   return { locks: { current: toBits(stored, stored.locks), timeMs: Date.now() }, vaultWaitS: waitS }
 }
 
-/** For a run whose data is settled. Repeats the advice, and returns the changes to the record. */
+/**
+ * For a resumed restore whose data is already chosen. Repeats the advice about clients, and returns the changes to the
+ * stored decision. `onHost` is set if the data lies on a host instead of this machine. In the result, `locks:
+ * undefined` means that all locks come back unchanged.
+ */
 export function resumeLocks(
   { session, allowsOldLocks }: Planning,
   { hasPatroni, onHost }: Restoration,
 ): Pick<Restoration, 'locks'> {
   session.emit(clientsMessage(session.cluster))
   if (hasPatroni === true) session.emit(patroniWarning('the data has the state of Patroni', false))
-  // If the locks on a host can no longer be read, this is the way out. Only one member gets that data.
+  // `--allow-old-locks` is the way out if the locks in the data on a host can no longer be read. The decision may still
+  // change in that case, because only one member is restored from that data, and the others copy it.
   if (!allowsOldLocks || onHost === undefined) return {}
   session.emit(allComeBack)
   return { locks: undefined }
 }
 
+const expiryMarginS = 3
+
+/** An earlier decision with this risk was not refused, so the user has accepted the risk. */
 function acceptsRisk(confirmed: LockDecision | undefined): boolean {
   return confirmed !== undefined && confirmed.patroniAtRisk.length > 0
 }

@@ -2,31 +2,36 @@ import { refusedError, type DeployError } from '#base/errors.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ClientReading } from '#observe/clients/parse.ts'
-import { addressesHit } from '#session/clients/cut.ts'
+import { addressesHit } from '#session/clients/disruption.ts'
 import { clientsText } from '#session/clients/text.ts'
 import { namesText } from '#ui/key-names.ts'
 import type { LockDecision } from './decide.ts'
 import type { PatroniAtRisk } from './patroni.ts'
 import { vaultWarning } from './vault.ts'
 
-export type Message = Extract<Parameters<Emit>[0], { type: 'note' | 'warning' }>
+export type LockMessage = Extract<Parameters<Emit>[0], { type: 'note' | 'warning' }>
 
-export const allComeBack: Message = {
+export const allComeBack: LockMessage = {
   type: 'warning',
   code: 'old-locks',
   message: 'all locks in the data come back, so a client that has given up a lock can hold it again',
   next: ['stop the clients until the locks have expired'],
 }
 
-/** The notes and warnings of a decision, without those that `before` has had. */
-export function lockMessages(decision: LockDecision, before?: LockDecision): Message[] {
+/**
+ * The notes and warnings about the locks (keys with a short lease) that a restore keeps or leaves out. Omits those that
+ * were printed for `before`, an earlier decision of this run.
+ */
+export function lockMessages(decision: LockDecision, before?: LockDecision): LockMessage[] {
   const printed = new Set(before && lockMessages(before).map(({ message }) => message))
   const { facts, keepsAll, patroniScopes, recorded } = decision
+  // `stored` has the locks in the restored data, and `unread` the error if those could not be read. `present` has the
+  // locks of the cluster that is replaced, and `isServing` says that it has a healthy member.
   const { unread, present, isServing } = facts
-  const wereLost = new Set(before?.lost)
-  const lost = withoutHeartbeats(decision.lost).filter((key) => !wereLost.has(key))
+  const alreadyReported = new Set(before?.lost)
+  const lost = withoutHeartbeats(decision.lost).filter((key) => !alreadyReported.has(key))
   const patroni = `Patroni keeps its state in ${namesText(patroniScopes)}`
-  const all: (Message | false)[] = [
+  const all: (LockMessage | false)[] = [
     unread !== undefined &&
       !isServing && { type: 'warning', code: unread.code, host: unread.host, message: unread.message },
     ...(keepsAll ? [allComeBack] : storedLockMessages(decision)),
@@ -39,33 +44,38 @@ export function lockMessages(decision: LockDecision, before?: LockDecision): Mes
   return all.filter((each) => each !== false).filter(({ message }) => !printed.has(message))
 }
 
-function storedLockMessages({ facts, current, ...decision }: LockDecision): Message[] {
+function storedLockMessages({ facts, current: keptLocks, ...decision }: LockDecision): LockMessage[] {
   const leftOut = withoutHeartbeats(decision.leftOut)
-  const hasPresent = (facts.present ?? facts.earlier.locks) !== undefined
+  // The keys of the replaced cluster were read by this run, or by an interrupted one.
+  const knowsPresentKeys = (facts.present ?? facts.earlier.locks) !== undefined
   const hasTime = facts.timeMs !== undefined
-  const unread = `the present cluster cannot be read, and the data ${hasTime ? 'is' : 'may be'} older than their TTL`
-  const [whyNot, why] = hasPresent
+  const tooOld = `the present cluster cannot be read, and the data ${hasTime ? 'is' : 'may be'} older than their TTL`
+  const [whyLeftOut, whyKept] = knowsPresentKeys
     ? ['they were released or changed since', 'the present cluster still has them']
-    : [unread, 'the data is younger than their TTL']
-  const dropped: Message = {
+    : [tooOld, 'the data is younger than their TTL']
+  const leftOutWarning: LockMessage = {
     type: 'warning',
     code: 'locks-left-out',
-    message: `locks (keys with a short lease) are left out, because ${whyNot}: ${namesText(leftOut)}`,
+    message: `locks (keys with a short lease) are left out, because ${whyLeftOut}: ${namesText(leftOut)}`,
     next: ['if you need them, stop all clients and add --allow-old-locks'],
   }
-  const message = `locks (keys with a short lease) stay for one more TTL, and are then free even if their holder has not noticed; they stay because ${why}: ${namesText(current.map(({ key }) => key))}`
-  return [...(leftOut.length > 0 ? [dropped] : []), ...(current.length > 0 ? [{ type: 'note', message } as const] : [])]
+  const message = `locks (keys with a short lease) stay for one more TTL, and are then free even if their holder has not noticed; they stay because ${whyKept}: ${namesText(keptLocks.map(({ key }) => key))}`
+  return [
+    ...(leftOut.length > 0 ? [leftOutWarning] : []),
+    ...(keptLocks.length > 0 ? [{ type: 'note', message } as const] : []),
+  ]
 }
 
-export function moreLocksLeftOut(keys: readonly string[], hasPresent: boolean): Message {
-  const why = hasPresent
+/** Warns of locks that an earlier decision has kept, but that have become outdated since. */
+export function moreLocksLeftOut(keys: readonly string[], knowsPresentKeys: boolean): LockMessage {
+  const why = knowsPresentKeys
     ? 'they have changed before the old cluster stopped'
     : 'the data has become older than their TTL'
   const message = `further locks are left out, because ${why}: ${namesText(keys)}`
   return { type: 'warning', code: 'locks-left-out', message }
 }
 
-function lostLocksWarning(keys: readonly string[]): Message {
+function lostLocksWarning(keys: readonly string[]): LockMessage {
   return {
     type: 'warning',
     code: 'locks-lost',
@@ -74,50 +84,53 @@ function lostLocksWarning(keys: readonly string[]): Message {
   }
 }
 
-const locksUnknown: Message = {
+const locksUnknown: LockMessage = {
   type: 'warning',
   code: 'locks-lost',
   message: 'not all present leases could be read, so the data may lack further locks that are held now',
 }
 
-/** Without etcd, Patroni cannot be paused, and has demoted its primary already. */
-export function patroniWarning(finding: string, isServing: boolean): Message {
+/**
+ * Warns that Patroni, which manages PostgreSQL, gets older state. The advice to pause it is omitted if etcd does not
+ * serve: Patroni cannot be paused then, and has demoted its primary.
+ */
+export function patroniWarning(finding: string, isServing: boolean): LockMessage {
   const message = `${finding}; older state can make it promote a replica that lags`
-  const next = [...(isServing ? stepsBefore : ['before the restore, stop every Patroni']), ...stepsAfter]
+  const next = [...(isServing ? patroniStepsBefore : ['before the restore, stop every Patroni']), ...patroniStepsAfter]
   return { type: 'warning', code: 'patroni-data', message, next }
 }
 
-export function patroniRefusal(atRisk: readonly PatroniAtRisk[], hasPresent: boolean): DeployError {
+export function patroniRefusal(atRisk: readonly PatroniAtRisk[], knowsPresentKeys: boolean): DeployError {
   const scopes = namesText(atRisk.map(({ scope }) => scope))
-  const finding = hasPresent
+  const finding = knowsPresentKeys
     ? `Patroni is running in ${scopes}, and its leader would lose its lock`
     : `the present keys cannot be read, so Patroni may be running in ${scopes}, and its leader may lose its lock`
   const message = `${finding}: a replica can then take over, and PostgreSQL loses committed rows`
-  const again = hasPresent
+  const again = knowsPresentKeys
     ? ['then run the same command again', 'to accept the risk instead, add --allow-running-patroni']
     : ['then run the same command again with --allow-running-patroni']
-  return refusedError({ code: 'patroni-running', message, next: [...stepsBefore, ...again] })
+  return refusedError({ code: 'patroni-running', message, next: [...patroniStepsBefore, ...again] })
 }
 
-const stepsBefore = [
+const patroniStepsBefore = [
   'before the restore, run: patronictl pause --wait',
   'then stop every Patroni; PostgreSQL keeps running',
 ]
 
-const stepsAfter = [
+const patroniStepsAfter = [
   'after the restore, start the Patroni of the last primary first, and the others once it leads',
   'then check patronictl show-config, which has the restored settings; if it has pause, run: patronictl resume',
 ]
 
-export const patroniRestored: Message = {
+export const patroniRestored: LockMessage = {
   type: 'warning',
   code: 'patroni-data',
   message: 'Patroni has the restored state',
-  next: stepsAfter,
+  next: patroniStepsAfter,
 }
 
-/** `reading` is undefined if no member runs. */
-export function clientsMessage(cluster: Cluster, reading?: ClientReading): Message {
+/** The advice to stop or restart the clients. `reading` has the connected ones, and is undefined if no member runs. */
+export function clientsMessage(cluster: Cluster, reading?: ClientReading): LockMessage {
   const advice =
     'clients with a lease or a cache, such as kube-apiserver, controllers and schedulers, must be stopped before the restore, or restarted after it'
   const connections = reading?.connections ?? []

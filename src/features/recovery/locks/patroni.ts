@@ -5,7 +5,10 @@ import { maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
 
 const patroniPrefix = clientPrograms.patroni.prefix ?? ''
 
-/** The present keys that `patroniAtRisk` needs. Patroni may also run in a cluster that the data lacks. */
+/**
+ * Selects the keys that `patroniAtRisk` needs from the running etcd. `locks` are known keys with a short lease, which
+ * show where Patroni runs. Its default prefix is always read, as a Patroni cluster may be newer than the restored data.
+ */
 export function patroniKeys(locks: readonly Lock[]): { prefixes: string[]; pattern: RegExp } {
   const others = patroniScopes(locks).filter((scope) => !scope.startsWith(patroniPrefix))
   return { prefixes: [patroniPrefix, ...others], pattern: /\/(leader|config|members\/[^/]+)$/ }
@@ -30,8 +33,9 @@ export interface PatroniAtRisk {
 }
 
 /**
- * Without the lock, all members race for it, and judge by the restored `status` and `sync`. The primary has often
- * demoted itself during the outage, and does not answer while it restarts. Then a replica wins, however far it lags.
+ * Finds the Patroni clusters with replicas whose leader key is not among the locks that the restore keeps. Without that
+ * key, all members race for it, and judge by the restored `status` and `sync`. The primary has often demoted itself
+ * during the outage, and does not answer while it restarts. Then a replica wins, however far it lags.
  */
 export function patroniAtRisk(present: ReadonlyMap<string, Lock>, kept: readonly Lock[]): PatroniAtRisk[] {
   return patroniScopes(present.values()).flatMap((scope) => {

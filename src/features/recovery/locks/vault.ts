@@ -1,10 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises'
-
+import { wait } from '#base/wait.ts'
 import { task } from '#engine/task.ts'
 import { maxLockTtlS } from '#etcd/snapshot/locks.ts'
 import type { Session } from '#session/session.ts'
 import type { Restoration } from '../restore/recorded.ts'
-import type { Message } from './messages.ts'
+import type { LockMessage } from './messages.ts'
 import type { StoredLocks } from './stored.ts'
 
 // Vault notices a lost lease only at its next renewal. Until then it encrypts with its cached keyring, which the data may
@@ -12,14 +11,16 @@ import type { StoredLocks } from './stored.ts'
 
 /** Returns for how long etcd must stay down, or undefined if no Vault holds a lock. */
 export function vaultWaitS({ locks, ttls }: StoredLocks): number | undefined {
-  const own = locks.filter(({ key, lease }) => key.endsWith(`/core/lock/${lease.toString(16)}`))
-  return own.length === 0 ? undefined : marginS + Math.max(...own.map(({ lease }) => ttls.get(lease) ?? 0))
+  const vaultLocks = locks.filter(({ key, lease }) => key.endsWith(`/core/lock/${lease.toString(16)}`))
+  return vaultLocks.length === 0
+    ? undefined
+    : marginS + Math.max(...vaultLocks.map(({ lease }) => ttls.get(lease) ?? 0))
 }
 
 /** Its client checks the lease once a second, and a waiting write ends after 5 s by default. */
 const marginS = 7
 
-export function vaultWarning(waitS: number): Message {
+export function vaultWarning(waitS: number): LockMessage {
   return {
     type: 'warning',
     code: 'vault-running',
@@ -31,12 +32,13 @@ export function vaultWarning(waitS: number): Message {
 /** Call it after the end of the old cluster. */
 export async function awaitVault({ state, emit, signal }: Session, { vaultWaitS: waitS }: Restoration): Promise<void> {
   if (waitS === undefined) return
-  const ended = (await state.openPki())?.records.closed.at(-1)
-  const downS = ended === undefined ? 0 : Math.max(0, Math.floor((Date.now() - Date.parse(ended.closedAt)) / 1000))
-  // The time may come from a host's record.
+  const closedCluster = (await state.openPki())?.records.closed.at(-1)
+  const downS =
+    closedCluster === undefined ? 0 : Math.max(0, Math.floor((Date.now() - Date.parse(closedCluster.closedAt)) / 1000))
+  // Limit the wait, as it may come from an untrusted record on a host. The downtime so far counts towards it.
   const seconds = Math.min(waitS, maxLockTtlS + marginS) - downS
   if (seconds <= 0) return
   await task(emit, { id: 'vault', what: `wait ${seconds} s until Vault has stepped down` }, () =>
-    sleep(1000 * seconds, undefined, { signal }).catch(() => signal.throwIfAborted()),
+    wait(1000 * seconds, signal),
   )
 }

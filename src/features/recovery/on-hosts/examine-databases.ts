@@ -14,11 +14,15 @@ import { readFacts } from '#observe/data/stored-facts.ts'
 import type { Session } from '#session/session.ts'
 import type { HostData } from '../restore/data.ts'
 
-export type Examined =
+/** The result of checking the database of a stopped member: its revision, or the reason why it is unusable. */
+export type ExaminedDatabase =
   | {
       data: HostData
       revision: number
-      /** These two are only set for the newest databases, if they had to be compared. */
+      /**
+       * The number of keys, and in `sum` a hash of keys and values. Only set if the newest databases had to be
+       * compared.
+       */
       keys?: number
       sum?: number | undefined
       /** Why it could not be compared with another database of the same revision. */
@@ -26,33 +30,37 @@ export type Examined =
     }
   | { broken: string }
 
-/** Checks stopped members' databases on their hosts, and compares the newest. Results are in the order of `places`. */
+/**
+ * Checks the databases of stopped members on their hosts, so that a recovery can choose one. If several have the
+ * highest revision, also finds out whether their data is the same. Results are in the order of `locations`.
+ */
 export async function examineDatabases(
   session: Session,
-  places: readonly Pick<HostFile, 'host' | 'path'>[],
-): Promise<Examined[]> {
-  const all = await Promise.all(places.map((place) => examine(session, place)))
-  const readable = all.filter((each) => 'data' in each)
+  locations: readonly Pick<HostFile, 'host' | 'path'>[],
+): Promise<ExaminedDatabase[]> {
+  const results = await Promise.all(locations.map((location) => examine(session, location)))
+  const readable = results.filter((each) => 'data' in each)
   const highest = Math.max(...readable.map(({ revision }) => revision))
   const newest = readable.filter(({ revision }) => revision === highest)
-  // The hash of a file also covers leases and etcd's own records, so different ones prove nothing.
+  // Equal file hashes prove equal data. Different ones prove nothing, because they also cover leases and etcd's own
+  // records, so then the keys are compared.
   if (new Set(newest.map(({ fileHash }) => fileHash)).size > 1) await compareKeys(session, newest)
-  return all
+  return results
 }
 
-type Readable = Extract<Examined, { revision: number }> & { fileHash: number; compacted: number }
+type Readable = Extract<ExaminedDatabase, { revision: number }> & { fileHash: number; compacted: number }
 
 async function examine(
   session: Session,
-  place: Pick<HostFile, 'host' | 'path'>,
+  location: Pick<HostFile, 'host' | 'path'>,
 ): Promise<Readable | { broken: string }> {
-  const { host } = place
+  const { host } = location
   const what = `check the database of ${host}`
   return task(session.emit, { id: `database-${host}`, what, host }, async (onProgress) => {
-    const onHost = await findFile(session, place)
-    if (onHost === undefined) return { broken: `there is no file ${place.path}` }
+    const onHost = await findFile(session, location)
+    if (onHost === undefined) return { broken: `there is no file ${location.path}` }
     try {
-      const status = await statusOf(session, onHost, { what, onProgress })
+      const status = await readDatabaseStatus(session, onHost, { what, onProgress })
       const { compacted, ...facts } = await readFacts(session, onHost)
       const revision = Math.max(1, status.revision, compacted)
       const data = { ...facts, file: `the database of ${host}`, sizeBytes: onHost.sizeBytes, revision, onHost }
@@ -73,7 +81,7 @@ interface Status {
   revision: number
 }
 
-async function statusOf(
+async function readDatabaseStatus(
   { cluster, connections, signal }: Session,
   file: HostFile,
   { what, onProgress }: { what: string; onProgress: OnProgress },
@@ -98,20 +106,27 @@ export function parseStatus(output: string): Status {
   return { hash: Number(hash), revision: Number(revision) }
 }
 
-/** A host that cannot compare must not keep the cluster from coming back. */
+/**
+ * Hashes the keys of each database on its host, and writes the results into the entries of `newest`. A failure is only
+ * noted there, because it must not keep the cluster from coming back.
+ */
 async function compareKeys(session: Session, newest: readonly Readable[]): Promise<void> {
   const { cluster, signal } = session
-  // In an idle cluster, one member may have compacted its last revision while another has not.
+  // The hash covers the history, so a copy of each database is first compacted to the same revision: the last but one,
+  // or the last if a member has compacted that already.
   const compactAt = Math.max(...newest.map(({ revision, compacted }) => Math.max(revision - 1, compacted)))
   const hashes = await Promise.all(
-    newest.map(async (each) => {
-      const { host, path } = each.data.onHost
+    newest.map(async (database) => {
+      const { host, path } = database.data.onHost
       const work = `${clusterOn(cluster, host).paths.data}/member.restoring`
       try {
-        return { each, ...(await hashDatabase(session, { host, path, revision: each.revision, work }, compactAt)) }
+        return {
+          each: database,
+          ...(await hashDatabase(session, { host, path, revision: database.revision, work }, compactAt)),
+        }
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
-        each.whyUncompared = `${host} could not compare its data: ${error.answered ?? error.message}`
+        database.whyUncompared = `${host} could not compare its data: ${error.answered ?? error.message}`
         return undefined
       }
     }),
@@ -120,15 +135,16 @@ async function compareKeys(session: Session, newest: readonly Readable[]): Promi
   if (known.length < hashes.length) return
   const areComparable = new Set(known.map(({ compacted }) => compacted)).size === 1
   const whyUncompared = 'their values cannot be compared, as a copy could not be compacted'
-  // Without any key, etcd hashes the history that the compaction has not deleted yet.
-  for (const { each, hash, keys } of known)
-    Object.assign(each, { keys }, areComparable ? { sum: keys === 0 ? 0 : hash } : { whyUncompared })
+  // Databases without keys count as equal: etcd would hash the history that the compaction has not deleted yet.
+  for (const { each: database, hash, keys } of known)
+    Object.assign(database, { keys }, areComparable ? { sum: keys === 0 ? 0 : hash } : { whyUncompared })
 }
 
-export function warnOfUncompared({ emit }: Pick<Session, 'emit'>, all: readonly Examined[]): void {
+export function warnOfUncompared({ emit }: Pick<Session, 'emit'>, all: readonly ExaminedDatabase[]): void {
   const reasons = new Set(all.flatMap((each) => ('data' in each ? (each.whyUncompared ?? []) : [])))
   for (const why of reasons) emit({ type: 'warning', message: `the survivors may differ: ${why}` })
 }
 
+/** The script's exit code if etcd's tool rejects the database. */
 const exitBroken = 65
 const examineDatabase = shellFile(import.meta.url, './examine-database.sh')

@@ -2,16 +2,19 @@ import { existsSync } from 'node:fs'
 
 import { refusedError, type DeployError } from '#base/errors.ts'
 import { readSnapshot } from '#features/past/api.ts'
-import { findFile, type HostFile, type Place } from '#observe/data/host-file.ts'
+import { findFile, type HostFile, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
-import { startOver, type Restoration } from '../restore/recorded.ts'
+import { startOverAdvice, type Restoration } from '../restore/recorded.ts'
 import { uploadTo } from './upload.ts'
 
-/** Returns the source at its present path. A lost upload is repeated. */
+/**
+ * Finds the file to restore on its host, where it may have been renamed. If it was an upload and is lost, uploads it
+ * again.
+ */
 export async function findSource(session: Session, onHost: HostFile, { source }: Restoration): Promise<HostFile> {
-  const found = await findFile(session, onHost)
-  if (found !== undefined) return found
+  const currentFile = await findFile(session, onHost)
+  if (currentFile !== undefined) return currentFile
   const { file, sha256 } = source ?? {}
   if (file === undefined || sha256 === undefined || !existsSync(file))
     throw sourceIsMissing(onHost, session.cluster.nodes.length > 1)
@@ -19,7 +22,7 @@ export async function findSource(session: Session, onHost: HostFile, { source }:
 }
 
 /** Where to read the source. Prefers the file on the controller, which is faster. */
-export async function sourceOf(session: Session, recorded: Restoration): Promise<Place> {
+export async function findSourceLocation(session: Session, recorded: Restoration): Promise<DatabaseLocation> {
   const { onHost, source: { file = '', sha256 } = {} } = recorded
   if (onHost === undefined) return { file }
   const local = existsSync(file) && (await unlessFailing(session, readSnapshot(session, file, { skipHashCheck: true })))
@@ -35,7 +38,7 @@ function sourceIsMissing({ host, path }: HostFile, hasOtherHosts: boolean): Depl
       ...(hasOtherHosts
         ? [`or switch off the host of ${host}, and add ${host} to --gone: the data is then chosen again`]
         : []),
-      startOver('FILE'),
+      startOverAdvice('FILE'),
     ],
   })
 }

@@ -20,7 +20,7 @@ export async function formThroughFirst(
   const { session, running } = forming
   const observed = known ?? (await observeHosts(session))
   const store = await session.state.openPki()
-  const isRestored = mayHaveServed(restorationOf(running.intent.operation), store, observed)
+  const isRestored = mayHaveServed(restorationOf(running.locatedRecord.operation), store, observed)
   const users = isRestored ? undefined : await restoreFirst(forming)
   await startAll(forming, observed)
   return users

@@ -5,37 +5,43 @@ import type { HostFile } from '#observe/data/host-file.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
-import { runStages, type Running } from '#session/stages/run-stages.ts'
-import { ownChange } from '#session/stages/scope.ts'
+import { runStages, type RunStagesOptions } from '#session/stages/run-stages.ts'
+import { singleChange } from '#session/stages/scope.ts'
 import type { ReadLocks } from '../locks/stored.ts'
 import type { Prepared } from '../prepare/ahead.ts'
-import type { Leave } from '../restore/run.ts'
+import type { AddFinalWarnings } from '../restore/run.ts'
 
-/** What all parts of a restore through one member need. */
+/** The context of a restore that starts one member with the data, and then lets the others join it. */
 export interface Forming {
   session: Session
   options: ChangeOptions
-  running: Running & Required<Pick<Running, 'intent'>>
-  /** Its host has the first member. */
+  /** The options for each run of stages, with the operation record. */
+  running: RunStagesOptions & Required<Pick<RunStagesOptions, 'locatedRecord'>>
+  /** The file to restore. Its host gets the first member. */
   source: HostFile
+  /** Reads the clients' locks (keys with a short lease) in a database. */
   readLocks: ReadLocks
-  leave: Leave
+  /** Adds warnings to the end of the output. */
+  leave: AddFinalWarnings
+  /** The data that was built while the old cluster still ran. */
   prepared: Prepared | undefined
 }
 
 /**
- * Runs stages as if the inventory had only these nodes. The timers of features are left out until the cluster is
- * complete, as they would slow it down.
+ * Runs stages as if the inventory had only these nodes. Steps that install the files of features, such as backup
+ * timers, are left out until the cluster is complete, as their jobs would slow it down.
  */
 export async function runAmong(
   forming: Forming,
   names: readonly NodeName[],
   stages: readonly EtcdStage[],
-  change: Running = {},
+  change: RunStagesOptions = {},
 ): Promise<ObservedState> {
   const isNeeded = ({ inputs }: EtcdStep): boolean => inputs?.files === undefined
   const needed = stages.map((stage) => ({ ...stage, steps: stage.steps.filter(isNeeded) }))
-  const running: Running = { ...forming.running, scope: ownChange, isCertain: true, ...change }
+  // `singleChange` limits the checks and writes to those for an existing cluster. `locksAtOnce` says that there is always
+  // something to change, so the hosts are locked without being read first.
+  const running: RunStagesOptions = { ...forming.running, scope: singleChange, locksAtOnce: true, ...change }
   return (await runStages(among(forming, names), needed, forming.options, running)).observed
 }
 

@@ -10,16 +10,19 @@ import { testBeforeRestore } from '#features/backups/api.ts'
 import { pathOf, type BackupJson } from '#features/past/api.ts'
 import type { HostFile } from '#observe/data/host-file.ts'
 import { readFacts } from '#observe/data/stored-facts.ts'
-import { isRead } from '#preflight/data/snapshot-fits.ts'
+import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import type { HostData } from '../restore/data.ts'
 import { testStrictly } from '../restore/test-file.ts'
 
-/** Proves on its host that a backup is intact, by a test unless one has restored it before. */
+/**
+ * Verifies a backup on its host, by a test restore. If it has passed one before, or the host cannot run one, only its
+ * checksum is verified. If the controller cannot read the database, the test must succeed.
+ */
 export async function judgeBackup(session: Session, backup: BackupJson): Promise<HostData> {
   const data = await describeBackup(session, backup)
   const { host, path } = data.onHost
-  if (!isRead(data)) await testStrictly(session, { host, path })
+  if (!isDatabaseReadable(data)) await testStrictly(session, { host, path })
   // A test verifies the checksum too.
   else if (backup.tested !== null || !(await testBeforeRestore(session, { host, path })))
     await verifyChecksum(session, backup.name, data.onHost)

@@ -30,8 +30,8 @@ export function onThisController({ state }: Pick<Session, 'state'>, { snapshot, 
 }
 
 /**
- * Returns false after a warning: the cluster is complete without this copy. Needs no lock and no operation record,
- * which would block other commands for hours on a slow network.
+ * Downloads the copy. After a failure, warns and returns false, as the cluster is complete without it. Takes no lock
+ * and keeps no operation record, which would block other commands for hours on a slow network.
  */
 export async function keepCopy(session: Session, { of, to }: Copy): Promise<boolean> {
   const { connections, emit, signal } = session
@@ -41,13 +41,14 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
     emit({ type: 'warning', code: 'copy-not-fetched', host, message: `${to} was not saved: ${cause}`, next })
     return false
   }
-  // A backup never changes, but an earlier run may have copied an older state of a member's database.
+  // Only a member's database has an `inode`, and an earlier run may have copied an older state of it. A backup never
+  // changes.
   if (inode === undefined && existsSync(to)) return true
   if (connections.get(host)?.kind !== 'connected') return fail('its host is gone')
   try {
-    const found = await findFile(session, of)
-    if (found === undefined) return fail(`${of.path} no longer exists`)
-    const { path, sizeBytes } = found
+    const currentFile = await findFile(session, of)
+    if (currentFile === undefined) return fail(`${of.path} no longer exists`)
+    const { path, sizeBytes } = currentFile
     emit({
       type: 'note',
       message: `the cluster is complete, and other commands may run; this run only saves a copy of the restored data, which Ctrl-C would leave in ${path} on ${host}`,

@@ -15,21 +15,26 @@ import type { Restoration } from '../restore/recorded.ts'
 type Store = { records: Pick<ClusterRecords, 'formed'> } | undefined
 
 /**
- * Whether the first member may have acknowledged writes. `pki/` records the new cluster before that member can start,
- * so this is known without its host. The hosts count too, as `pki/` may be an older copy.
+ * A restore can start a new cluster with one member, on the host `onHost`, and let the others join. This tells whether
+ * that member may have started, and so may have acknowledged writes.
+ *
+ * The evidence is a bootstrap marker (`formed`) with another ID than that of the replaced cluster (`clusterId`). The
+ * local directory `pki/` gets its marker before the member can start, so the member's host need not be reachable. The
+ * hosts' markers count too, as `pki/` may be an older copy.
  */
 export function mayHaveServed(
   { clusterId, onHost }: Pick<Restoration, 'clusterId' | 'onHost'>,
   store: Store,
   observed: ObservedState,
 ): boolean {
-  const records = [store?.records.formed, ...reachedHosts(observed).map(([, { formed }]) => formed)]
-  return onHost !== undefined && records.some((formed) => formed !== undefined && formed.clusterId !== clusterId)
+  const markers = [store?.records.formed, ...reachedHosts(observed).map(([, { formed }]) => formed)]
+  return onHost !== undefined && markers.some((marker) => marker !== undefined && marker.clusterId !== clusterId)
 }
 
 /**
- * Returns the members that a restored cluster has lost, together with its quorum, before all members had joined.
- * `cluster` must be the whole inventory.
+ * For an unfinished restore whose new cluster may have served, but has no healthy member now: returns the members that
+ * are lost, because their host is unreachable or their data is gone. `cluster` must have all nodes of the inventory,
+ * also those that have not joined yet.
  */
 export function lostMembers(
   cluster: Cluster,
@@ -37,22 +42,25 @@ export function lostMembers(
   store: Store,
   observed: ObservedState,
 ): NodeName[] {
-  if (!mayHaveServed(recorded, store, observed) || reachedHosts(observed).some(([, on]) => isHealthy(on))) return []
-  const members = [recorded.onHost?.host ?? '', ...(store?.records.formed?.members ?? []).map(({ name }) => name)]
-  const nodes = cluster.nodes
+  if (!mayHaveServed(recorded, store, observed) || reachedHosts(observed).some(([, hostState]) => isHealthy(hostState)))
+    return []
+  const knownMembers = [recorded.onHost?.host ?? '', ...(store?.records.formed?.members ?? []).map(({ name }) => name)]
+  // Leave out the unreachable hosts that the user had declared dead (`gone`) for this restore.
+  const expectedNodes = cluster.nodes
     .map(({ name }) => name)
     .filter((name) => reached(observed, name) !== undefined || !recorded.gone.some((each) => each.name === name))
-  return [...new Set([...members, ...nodes])].toSorted().filter((name) => {
-    const on = reached(observed, name)
-    if (on === undefined) return true
-    const hadData = members.includes(name) || on.files.has(layoutOf(cluster).wasReady)
-    return hadData && lacksData(clusterOn(cluster, name), on)
+  return [...new Set([...knownMembers, ...expectedNodes])].toSorted().filter((name) => {
+    const hostState = reached(observed, name)
+    if (hostState === undefined) return true
+    // The file `wasReady` shows that a member has once run on this host.
+    const hadData = knownMembers.includes(name) || hostState.files.has(layoutOf(cluster).wasReady)
+    return hadData && lacksData(clusterOn(cluster, name), hostState)
   })
 }
 
 /**
- * Like `lostMembers`, but returns none if stopped members can bring the quorum back. Only their databases show whether
- * the lost hosts had a vote already.
+ * Like `lostMembers`, but returns none if starting the stopped members can bring the quorum back. For that it reads the
+ * member list from their databases, as nothing else shows whether the lost members had a vote already.
  */
 export async function lostUnlessQuorumCanReturn(
   context: ObserveContext,
@@ -68,26 +76,31 @@ export async function lostUnlessQuorumCanReturn(
 
 function canRegainQuorum(members: readonly KnownMember[], lost: readonly NodeName[], observed: ObservedState): boolean {
   const voters = members.filter(({ isLearner }) => !isLearner)
-  const left = voters.flatMap(({ node, id }) => {
-    const on = node === undefined || lost.includes(node) ? undefined : reached(observed, node)
-    return on !== undefined && (on.etcd?.status ?? on.logIds)?.memberId === id ? [on] : []
+  // The voters whose host still has their data, according to the running member or the IDs in its raft log.
+  const remaining = voters.flatMap(({ node, id }) => {
+    const hostState = node === undefined || lost.includes(node) ? undefined : reached(observed, node)
+    return hostState !== undefined && (hostState.etcd?.status ?? hostState.logIds)?.memberId === id ? [hostState] : []
   })
-  // A member that has been started in vain proves the list wrong, or its data damaged.
-  return left.length >= quorumOf(voters.length) && left.some(({ unit }) => unit.active === 'inactive')
+  // Starting members helps only if one is merely stopped. If all were started and still have no quorum, the member list
+  // is wrong, or their data is damaged.
+  return remaining.length >= quorumOf(voters.length) && remaining.some(({ unit }) => unit.active === 'inactive')
 }
 
-/** A second restore of the same data would drop every write since the first. */
+/**
+ * Refuses to resume a restore whose new cluster has lost members. Restoring the same data again would drop every write
+ * since.
+ */
 export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState): Problem[] {
   if (lost.length === 0) return []
-  const silent = lost.filter((name) => reached(observed, name) === undefined)
-  const recover = suggest`recover ${silent.length > 0 && words`--gone ${silent.join(',')}`}`
+  const unreachable = lost.filter((name) => reached(observed, name) === undefined)
+  const recover = suggest`recover ${unreachable.length > 0 && words`--gone ${unreachable.join(',')}`}`
   return refusal({
     code: 'restored-member-lost',
     message:
       'the new cluster has lost its quorum before all members had joined; it may have accepted writes, so it is not restored again',
     tried: 'look for a member that serves',
     answered: lost
-      .map((name) => `${name} ${silent.includes(name) ? 'cannot be reached' : 'has lost its data'}`)
+      .map((name) => `${name} ${unreachable.includes(name) ? 'cannot be reached' : 'has lost its data'}`)
       .join('\n'),
     next: [
       'if that can be repaired, do it and run the same command again: then no write is lost',

@@ -7,7 +7,7 @@ import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hasLostData } from '#observe/member-state.ts'
 import { isHealthy, memberList, memberOfNode } from '#observe/members.ts'
@@ -20,8 +20,9 @@ import { startMembers } from '../restore/stop-members.ts'
 import { among, runAmong, type Forming } from './forming.ts'
 
 /**
- * Adds the other nodes one at a time, as `member add` does. Each stays a learner until it serves reads of the data and
- * has caught up.
+ * A restore of large data starts one member, and lets the others copy the data from it; `forming` is its context. This
+ * adds those other nodes one at a time, as `member add` does. Each stays a learner until it serves reads of the data
+ * and has caught up.
  */
 export async function joinOthers(forming: Forming, { voters, waiting }: JoinOrder): Promise<void> {
   const { memberAdd } = await import('../../../../playbooks/member-add.ts')
@@ -29,6 +30,7 @@ export async function joinOthers(forming: Forming, { voters, waiting }: JoinOrde
   for (const name of waiting) {
     members.push(name)
     await runAmong(forming, members, memberAdd.stages, { joins: name })
+    // Three voters are the fewest that survive a failure.
     if (members.length === 3)
       forming.session.emit({
         type: 'note',
@@ -37,6 +39,7 @@ export async function joinOthers(forming: Forming, { voters, waiting }: JoinOrde
   }
 }
 
+/** The nodes that vote already, and those that must still join, in their order. */
 export interface JoinOrder {
   voters: NodeName[]
   waiting: NodeName[]
@@ -58,18 +61,23 @@ export function joinOrder(cluster: Cluster, observed: ObservedState): JoinOrder 
 export async function awaitMembers(forming: Forming, before: ObservedState): Promise<ObservedState> {
   const session = among(forming, namesOf(forming.session.cluster.nodes))
   const { cluster, signal } = session
-  const starts = reachedHosts(before)
+  // Start only members that have been ready before, which the file `wasReady` shows.
+  const toStart = reachedHosts(before)
     .filter(
-      ([name, on]) =>
-        on.files.has(layoutOf(cluster).wasReady) && hasWholeMember(clusterOn(cluster, name), on) && !runs(on),
+      ([name, hostState]) =>
+        hostState.files.has(layoutOf(cluster).wasReady) &&
+        hasCompleteData(clusterOn(cluster, name), hostState) &&
+        !runs(hostState),
     )
-    .filter(([, on]) => on.apart === undefined)
+    // `apart`: this member belongs to a separate cluster.
+    .filter(([, hostState]) => hostState.apart === undefined)
     .map(([name]) => name)
-  if (starts.length > 0) await startMembers(session, starts)
+  if (toStart.length > 0) await startMembers(session, toStart)
   const untilMs = performance.now() + Math.max(...cluster.nodes.map(({ timeouts }) => timeouts.startMs))
   for (let observed = before; ; observed = await observeHosts(session)) {
-    const hosts = reachedHosts(observed).map(([, on]) => on)
-    if (hosts.some((on) => isHealthy(on) && on.etcd?.members !== undefined)) return observed
+    const hosts = reachedHosts(observed).map(([, hostState]) => hostState)
+    if (hosts.some((hostState) => isHealthy(hostState) && hostState.etcd?.members !== undefined)) return observed
+    // Give up early if a new reading shows a member that crashes again and again.
     if (performance.now() > untilMs || (observed !== before && hosts.some(({ unit }) => unit.sub === 'auto-restart')))
       throw new DeployError({
         message: 'the new cluster has served, but no member serves now',
@@ -84,31 +92,32 @@ export async function awaitMembers(forming: Forming, before: ObservedState): Pro
 export async function removeLost(forming: Forming, before: ObservedState): Promise<ObservedState> {
   const { session, running } = forming
   const { cluster } = session
-  const lost = membersToRemove(cluster, restorationOf(running.intent.operation).gone, before)
+  const lost = membersToRemove(cluster, restorationOf(running.locatedRecord.operation).gone, before)
   if (lost.length === 0) return before
   const { removeLostMember } = await import('../../../../playbooks/recover.ts')
   const { voters } = joinOrder(cluster, before)
-  const others = voters.filter((name) => lost.every(({ node }) => node.name !== name))
+  const remainingVoters = voters.filter((name) => lost.every(({ node }) => node.name !== name))
   for (const { node, member } of lost) {
+    // An unreachable host cannot be cleaned up now, so `pki/` records that it still has a removed member's files.
     if (reached(before, node.name) === undefined)
       await (
         await session.state.openPki()
       )?.records.rememberLeft({ node, memberId: member.id, since: new Date().toISOString() })
-    await runAmong(forming, others, removeLostMember.stages, { leaves: { name: node.name, id: member.id } })
+    await runAmong(forming, remainingVoters, removeLostMember.stages, { leaves: { name: node.name, id: member.id } })
   }
   return observeHosts(session)
 }
 
-/** `gone`: the nodes that have left the inventory. */
+/** Returns the members that have lost their data, and those of `deadNodes`, which have left the inventory. */
 export function membersToRemove(
   cluster: Cluster,
-  gone: readonly Node[],
+  deadNodes: readonly Node[],
   observed: ObservedState,
 ): { node: Node; member: MemberEntry }[] {
   return (memberList(observed) ?? []).flatMap((member) => {
     const isAt = (node: Node): boolean => member.peerUrls.includes(peerUrl(cluster, node))
     const node = cluster.nodes.find(isAt)
-    if (node === undefined) return gone.filter(isAt).map((dead) => ({ node: dead, member }))
+    if (node === undefined) return deadNodes.filter(isAt).map((dead) => ({ node: dead, member }))
     return hasLostData(cluster, node.name, observed) ? [{ node, member }] : []
   })
 }

@@ -13,7 +13,10 @@ import { withLocks } from '#session/with-locks.ts'
 import { uploadSnapshot, type LocalSnapshot } from '#transfer/upload.ts'
 import { uploadDirectory } from './directories.ts'
 
-/** Uploads a file to the host of the first member, for its test and its restore. */
+/**
+ * Uploads a snapshot to the first host of the inventory, whose member is restored first, and passes the upload to
+ * `use`.
+ */
 export function withUploaded<T>(
   session: Session,
   snapshot: SnapshotToRestore,
@@ -21,9 +24,10 @@ export function withUploaded<T>(
 ): Promise<T> {
   const host = session.cluster.nodes[0]?.name ?? ''
   const work = uploadTo(session, host, snapshot).then(async (onHost) => {
-    // With its checksum at the end, the copy of a member's own file is an ordinary snapshot, which the test needs.
+    // A copy of a member's own database lacks the checksum that ends a snapshot. Append it, as the test restore needs
+    // it.
     if (!snapshot.isProven)
-      await change(session, host, 'add the checksum', {
+      await runChange(session, host, 'add the checksum', {
         text: 'printf %s "$2" | base64 -d >>"$1"',
         args: [onHost.path, Buffer.from(snapshot.sha256, 'hex').toString('base64')],
       })
@@ -32,7 +36,10 @@ export function withUploaded<T>(
   return removingUploadsOnError(session, work)
 }
 
-/** After an interruption they stay, because the next run uses what has arrived. Another run may need them too. */
+/**
+ * Removes the uploads from the hosts if `work` fails. They stay after an interruption, because the next run resumes
+ * them, and if another run is active, which may need them.
+ */
 export function removingUploadsOnError<T>(session: Session, work: Promise<T>): Promise<T> {
   return work.catch(async (error: unknown) => {
     if (session.signal.aborted) noteUploads(session)
@@ -47,10 +54,10 @@ function noteUploads({ cluster, emit }: Session): void {
   emit({ type: 'note', message })
 }
 
-export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
-  const directory = uploadDirectory(whole.cluster, host)
-  return withLocks(whole, async (session) => {
-    await change(session, host, `make ${directory}`, {
+export function uploadTo(unlockedSession: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
+  const directory = uploadDirectory(unlockedSession.cluster, host)
+  return withLocks(unlockedSession, async (session) => {
+    await runChange(session, host, `make ${directory}`, {
       text: makeDirectory,
       args: [directory, String(snapshot.sizeBytes)],
     })
@@ -59,7 +66,10 @@ export function uploadTo(whole: Session, host: NodeName, snapshot: LocalSnapshot
   })
 }
 
-/** Also removes prepared data. A copy that stays only takes space, so a failure is a warning. */
+/**
+ * Removes the directory with the uploads and the data built from them. That only frees space, so a failure is a
+ * warning.
+ */
 export async function removeUploads(session: Session): Promise<void> {
   const { cluster, connections, emit, signal } = session
   const hosts = cluster.nodes.filter(({ name }) => connections.get(name)?.kind === 'connected')
@@ -67,7 +77,7 @@ export async function removeUploads(session: Session): Promise<void> {
     hosts.map(async ({ name: host }) => {
       const directory = uploadDirectory(cluster, host)
       try {
-        await change(session, host, `remove ${directory}`, { text: 'rm -rf -- "$1"', args: [directory] })
+        await runChange(session, host, `remove ${directory}`, { text: 'rm -rf -- "$1"', args: [directory] })
       } catch (error) {
         if (signal.aborted || !(error instanceof DeployError)) throw error
         emit({ type: 'warning', host, message: `${directory} may still have a copy of the snapshot: ${error.message}` })
@@ -76,7 +86,12 @@ export async function removeUploads(session: Session): Promise<void> {
   )
 }
 
-async function change({ connections, signal }: Session, host: NodeName, what: string, script: Script): Promise<void> {
+async function runChange(
+  { connections, signal }: Session,
+  host: NodeName,
+  what: string,
+  script: Script,
+): Promise<void> {
   const result = await runScript(
     hostOf(connections, host),
     { ...script, changes: true },

@@ -8,7 +8,7 @@ import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import type { Place, HostFile } from '#observe/data/host-file.ts'
+import type { DatabaseLocation, HostFile } from '#observe/data/host-file.ts'
 import { isAsPushed } from '#observe/pushed-binaries.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { applyWave } from '#session/stages/apply.ts'
@@ -16,7 +16,7 @@ import { withLocks } from '#session/with-locks.ts'
 import { hasVerifiedBinaries } from '#steps/binaries.ts'
 import { locksToRemove } from '../locks/remove.ts'
 import { preparedDirectory } from '../on-hosts/directories.ts'
-import { sourceOf, findSource } from '../on-hosts/find-source.ts'
+import { findSourceLocation, findSource } from '../on-hosts/find-source.ts'
 import { removingUploadsOnError } from '../on-hosts/upload.ts'
 import type { Planning } from '../plan.ts'
 import { snapshotToUpload, dataOnHost } from '../restore/data.ts'
@@ -27,20 +27,25 @@ import { decideUsersAhead, type DecidedUsers } from '../users/settle.ts'
 import { patchForUpload, correctOnHost } from './correct.ts'
 import { buildData } from './steps.ts'
 
-/** The data that this run has built beside the old. A later run builds it again, so no record names it. */
+/**
+ * A restore replaces the old cluster by a new one. This describes the new data, which this run has built on the hosts
+ * beside the old data. It is not stored, because a resumed run builds the data again.
+ */
 export interface Prepared {
+  /** The `initial-cluster-token` that the data was built with. */
   token: string
   hosts: NodeName[]
-  /** The decisions that the data follows. */
+  /** How the data was corrected: which of the clients' locks stay in it, and which etcd users it gets. */
   locks: Restoration['locks']
   users: DecidedUsers | undefined
-  /** For the hosts that get the same file later. */
+  /** These corrections as a patch of the snapshot, for the hosts that get the file later. */
   patch?: DatabasePatch | undefined
 }
 
 /**
- * Builds and corrects the new data while the old cluster is whole, so that a failure costs nothing, and the outage is
- * short. A host that lacks the tools of the release gets them and its data only after the end of that cluster.
+ * Builds the new cluster's data, and corrects its locks and users, while the old cluster is intact. So a failure costs
+ * nothing, and the outage is short. Hosts that lack the tools of the etcd release are skipped: they get the tools and
+ * their data after the old cluster's shutdown.
  */
 export function prepareAhead(
   planning: Planning,
@@ -49,6 +54,7 @@ export function prepareAhead(
 ): Promise<Prepared | undefined> {
   const { session } = planning
   return removingUploadsOnError(session, prepare(planning, record, snapshot)).catch((error: unknown) => {
+    // If this run has changed hosts already, it has stopped their members, so tell the user how to start them again.
     if (session.changed.size > 0 && !session.signal.aborted) warnOfStopped(session)
     throw error
   })
@@ -59,43 +65,49 @@ async function prepare(
   record: OperationRecord,
   snapshot: SnapshotToRestore | undefined,
 ): Promise<Prepared | undefined> {
-  const recorded = restorationOf(record)
-  const { onHost } = recorded
+  const restoration = restorationOf(record)
+  const { onHost } = restoration
+  // `onHost` is set if the data to restore lies on a host. Only that host's member is then restored, and the others
+  // join it. Otherwise a local snapshot is uploaded to all hosts.
   const nodes = session.cluster.nodes.filter(({ name }) => name === (onHost?.host ?? name))
   const cluster = { ...session.cluster, nodes }
-  const able = nodes.filter(({ name }) => canBuildData(cluster, name, observed))
-  if (able.length === 0) return undefined
+  const readyNodes = nodes.filter(({ name }) => canBuildData(cluster, name, observed))
+  if (readyNodes.length === 0) return undefined
   const token = randomBytes(16).toString('hex')
-  const build = (restores: DesiredSnapshot): Promise<void> => {
-    const wave = able.map((node) => buildData(cluster, node, restores, token))
+  const buildOnHosts = (restores: DesiredSnapshot): Promise<void> => {
+    const wave = readyNodes.map((node) => buildData(cluster, node, restores, token))
     return withLocks(session, async (locked) => throwAll(await applyWave(locked, wave, 1)))
   }
-  const source = (): Promise<Place> => sourceOf(session, recorded)
-  const users = await decideUsersAhead(session, recorded, source)
+  const source = (): Promise<DatabaseLocation> => findSourceLocation(session, restoration)
+  const users = await decideUsersAhead(session, restoration, source)
   const corrections = {
     users: users?.users,
-    locks: await locksToRemove(recorded, async () => readLocks(await source())),
+    locks: await locksToRemove(restoration, async () => readLocks(await source())),
   }
-  const prepared = { token, hosts: namesOf(able), locks: recorded.locks, users }
+  const prepared = { token, hosts: namesOf(readyNodes), locks: restoration.locks, users }
   if (onHost === undefined) {
     const data = await snapshotToUpload(session, record, snapshot)
     const patch = await patchForUpload(session, data.file, corrections)
-    await build({ ...data, patch })
+    await buildOnHosts({ ...data, patch })
     return { ...prepared, patch }
   }
-  await build(dataOnHost(await findSource(session, onHost, recorded), recorded))
+  await buildOnHosts(dataOnHost(await findSource(session, onHost, restoration), restoration))
   await correctOnHost(session, preparedDatabase(cluster, onHost.host), corrections)
-  // A resumed run needs the source again, and the backup job may have deleted it meanwhile.
-  if (onHost.inode === undefined) await findSource(session, onHost, recorded)
+  // The inode is recorded only if the source is a member's database. Any other source is a file such as a backup, which
+  // the backup job may have deleted meanwhile. Throw in that case, as a resumed run would need it again.
+  if (onHost.inode === undefined) await findSource(session, onHost, restoration)
   return prepared
 }
 
-/** All members need the same tool, as only etcdutl raises the revision. */
+/**
+ * Whether the host has its data directory and the tools of the release. From 3.5 on that includes etcdutl: only it can
+ * raise the revision during a restore, and all members must end up with the same one.
+ */
 export function canBuildData(cluster: Cluster, host: NodeName, observed: ObservedState): boolean {
-  const on = reached(observed, host)
-  if (on === undefined || !on.files.has(clusterOn(cluster, host).paths.data)) return false
-  const hasEtcdutl = !atLeast(cluster.version, '3.5') || isAsPushed(cluster, on, layoutOf(cluster).etcdutl)
-  return hasVerifiedBinaries(cluster, on) && hasEtcdutl
+  const hostState = reached(observed, host)
+  if (hostState === undefined || !hostState.files.has(clusterOn(cluster, host).paths.data)) return false
+  const hasEtcdutl = !atLeast(cluster.version, '3.5') || isAsPushed(cluster, hostState, layoutOf(cluster).etcdutl)
+  return hasVerifiedBinaries(cluster, hostState) && hasEtcdutl
 }
 
 export function preparedDatabase(cluster: Cluster, host: NodeName): Pick<HostFile, 'host' | 'path'> {

@@ -14,40 +14,40 @@ import { patchInput } from './patch-input.ts'
 
 // The data is patched before a member has run with it, so no client ever sees an old lock, lease or password.
 
-/** What is wrong with the data. */
+/** The changes to restored data: the locks (keys with a short lease) to remove, and the users and roles to write. */
 export interface Corrections {
   locks: Removal | undefined
   users: AuthStore | undefined
 }
 
-/** For a file that every member gets. */
+/** Returns the corrections as a patch of a local snapshot, which the controller then sends to every member. */
 export async function patchForUpload(
   session: Session,
   file: string,
   { locks, users }: Corrections,
 ): Promise<DatabasePatch | undefined> {
-  const ofUsers = users && (await usersPatch(session, { file }, users))
-  if (locks === undefined) return ofUsers
+  const userPatch = users && (await usersPatch(session, { file }, users))
+  if (locks === undefined) return userPatch
   return readPages(session, { file }, (read, sizeBytes) =>
-    combinePatches(ofUsers, { read, sizeBytes }, (...patched) => removalPatch(...patched, locks)),
+    combinePatches(userPatch, { read, sizeBytes }, (...patched) => removalPatch(...patched, locks)),
   )
 }
 
-/** For the restored database of the first member, which sends it to the others. */
+/** Applies the corrections to the restored database of the first member, from which the other members copy it. */
 export async function correctOnHost(
   session: Session,
-  place: Pick<HostFile, 'host' | 'path'>,
+  location: Pick<HostFile, 'host' | 'path'>,
   { locks, users }: Corrections,
 ): Promise<void> {
   if (locks !== undefined) {
     const about = { what: 'delete the locks in the restored data', why: 'their holders must notice the restore' }
-    await patchOnHost(session, place, about, (file) =>
+    await patchOnHost(session, location, about, (file) =>
       readPages(session, file, (...pages) => removalPatch(...pages, locks)),
     )
   }
   if (users !== undefined) {
     const about = { what: 'replace the users and roles in the restored data', why: 'they are outdated' }
-    await patchOnHost(session, place, about, (file) => usersPatch(session, file, users))
+    await patchOnHost(session, location, about, (file) => usersPatch(session, file, users))
   }
 }
 

@@ -1,8 +1,11 @@
 import { refusedError, type DeployError } from '#base/errors.ts'
 import { suggest, type Suggestion } from '#base/suggest.ts'
 
-/** Data from which the new cluster can be formed. The raft term is left out, as every failed election raises it. */
-export interface Source {
+/**
+ * Data from which `recover` can form the new cluster. A survivor is a member whose host answers and has its database.
+ * Sources are compared by revision, not by raft term, as every failed election raises the term.
+ */
+export interface RecoverySource {
   kind: 'survivor' | 'backup' | 'file'
   /** The value of `--from` that selects it. */
   name: string
@@ -10,11 +13,11 @@ export interface Source {
   /** Undefined if the data was not read. */
   revision: number | undefined
   keys?: number | null
-  /** Of the present keys and values. */
+  /** A checksum of the current keys and values. */
   sum?: number | undefined
   /** Only the user can choose the data of another cluster, as its revisions cannot be compared with this one's. */
   isOfOtherCluster?: boolean
-  /** The reason why only the user can decide about this data. */
+  /** Why this data may be damaged. Then the user must choose the source. */
   doubt?: string | undefined
 }
 
@@ -22,12 +25,12 @@ export interface Source {
  * Returns the source that `from` names, or the one with the highest revision. A survivor wins against a backup with the
  * same revision, as leases and users change without a new revision. `command`: the command line without `--from`.
  */
-export function chooseSource<T extends Source>(
+export function chooseSource<T extends RecoverySource>(
   sources: readonly T[],
   from: string | undefined,
   command: Suggestion,
 ): T {
-  const readable = newestFirst(sources)
+  const readable = newestSourcesFirst(sources)
   const chosen = readable.find(({ name, isOfOtherCluster }) =>
     from === undefined ? isOfOtherCluster !== true : name === from,
   )
@@ -38,29 +41,29 @@ export function chooseSource<T extends Source>(
 }
 
 /** Returns the source that is newer than all others. A stopped survivor, whose revision is unknown, may be newer. */
-export function surelyNewest<T extends Source>(sources: readonly T[]): T | undefined {
-  const own = sources.filter(({ isOfOtherCluster }) => isOfOtherCluster !== true)
-  return own.find((source) =>
-    own.every((other) => other === source || (other.revision ?? Infinity) < (source.revision ?? 0)),
+export function surelyNewest<T extends RecoverySource>(sources: readonly T[]): T | undefined {
+  const sameCluster = sources.filter(({ isOfOtherCluster }) => isOfOtherCluster !== true)
+  return sameCluster.find((source) =>
+    sameCluster.every((other) => other === source || (other.revision ?? Infinity) < (source.revision ?? 0)),
   )
 }
 
 /** Whether this is a survivor, and no source of its cluster is newer. */
-export function isPresentData(source: Source, all: readonly Source[]): boolean {
-  const isNewer = ({ revision = 0, isOfOtherCluster }: Source): boolean =>
+export function isPresentData(source: RecoverySource, all: readonly RecoverySource[]): boolean {
+  const isNewer = ({ revision = 0, isOfOtherCluster }: RecoverySource): boolean =>
     isOfOtherCluster !== true && revision > (source.revision ?? 0)
   return source.kind === 'survivor' && source.isOfOtherCluster !== true && !all.some(isNewer)
 }
 
 /** The refusal that lists the sources from which the user can choose. */
-export function noChoice(message: string, sources: readonly Source[], command: Suggestion): DeployError {
+export function noChoice(message: string, sources: readonly RecoverySource[], command: Suggestion): DeployError {
   return refusedError({
     message,
     tried: 'read the survivors and the backups on the hosts',
-    answered: sources.map(sourceText).join('\n') || undefined,
+    answered: sources.map(recoverySourceText).join('\n') || undefined,
     next: [
       // The revision of other data says nothing about its age.
-      ...newestFirst(sources)
+      ...newestSourcesFirst(sources)
         .toSorted((a, b) => Number(a.isOfOtherCluster ?? false) - Number(b.isOfOtherCluster ?? false))
         .map(({ name, revision }) => `to continue at revision ${revision}: ${suggest`${command} --from ${name}`}`),
       `to restore the newest backup that you keep elsewhere: ${suggest`${command} --from FILE`}`,
@@ -68,7 +71,7 @@ export function noChoice(message: string, sources: readonly Source[], command: S
   })
 }
 
-export function newestFirst<T extends Source>(sources: readonly T[]): T[] {
+export function newestSourcesFirst<T extends RecoverySource>(sources: readonly T[]): T[] {
   return sources
     .filter(({ revision }) => revision !== undefined)
     .toSorted(
@@ -76,13 +79,16 @@ export function newestFirst<T extends Source>(sources: readonly T[]): T[] {
     )
 }
 
-function doubtAbout(newest: Source, sources: readonly Source[]): string | undefined {
+/** Returns the reason why the user must choose the source, or undefined if `newest` can be taken. */
+function doubtAbout(newest: RecoverySource, sources: readonly RecoverySource[]): string | undefined {
   const doubted = sources.filter(({ doubt }) => doubt !== undefined).map(({ name }) => name)
+  // A survivor with the same revision, but other data.
   const rival = sources.find(
     ({ kind, revision, keys, sum }) =>
       kind === 'survivor' && revision === newest.revision && (keys !== newest.keys || sum !== newest.sum),
   )
-  // A survivor that differs from a running one cannot start, but either of the two may be the damaged one.
+  // If the checksums prove a difference, report that instead of a doubt. A survivor that differs from a running one
+  // cannot start and is doubted for that, although either of the two may be the damaged one.
   const isCompared = rival?.sum !== undefined && newest.sum !== undefined
   if (doubted.length > 0 && !isCompared)
     return `the data of ${doubted.join(', ')} may be damaged, so you must choose the source`
@@ -92,7 +98,7 @@ function doubtAbout(newest: Source, sources: readonly Source[]): string | undefi
   )
 }
 
-export function sourceText({ label, revision, keys, doubt }: Source): string {
+export function recoverySourceText({ label, revision, keys, doubt }: RecoverySource): string {
   const count = typeof keys === 'number' ? `, ${keys} key${keys === 1 ? '' : 's'}` : ''
   return `${label}: revision ${revision ?? 'unknown'}${count}${doubt === undefined ? '' : `; ${doubt}`}`
 }

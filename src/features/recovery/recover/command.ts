@@ -22,7 +22,7 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
     name: recoverName,
     source: options.from,
     replaces: true,
-    startsOver: (session, found, store) => isAfterLostRestore(session, options, found, store),
-    choose: (now) => newestData(now, options),
+    startsOver: (session, beforeRun, store) => isAfterLostRestore(session, options, beforeRun, store),
+    choose: (planning) => newestData(planning, options),
   })
 }

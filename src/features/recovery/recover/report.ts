@@ -1,5 +1,5 @@
 import type { ObservedState } from '#observe/state.ts'
-import { reportGone } from '#session/forget-ended.ts'
+import { reportFormerMembers } from '#session/forget-former-members.ts'
 import { onThisController } from '../on-hosts/keep-copy.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'
@@ -32,5 +32,5 @@ export async function reportRecovery(
     recorded.copy && onThisController(session, recorded.copy),
   )
   if (saved !== undefined) emit({ type: 'note', message: `snapshot saved: ${saved}` })
-  reportGone(session, ofGone)
+  reportFormerMembers(session, ofGone)
 }

@@ -22,42 +22,51 @@ import { checkRestore } from '../restore/obstacles.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { warnOfStopped } from '../restore/stop-members.ts'
 import { testFile } from '../restore/test-file.ts'
-import { chooseSource, newestFirst, sourceText } from './choose.ts'
-import { readable, type FoundSource, type Search } from './sources.ts'
+import { chooseSource, newestSourcesFirst, recoverySourceText } from './choose.ts'
+import { readSourceData, type SourceCandidate, type SourceSearch } from './sources.ts'
 import { settleSurvivors } from './survivors.ts'
 
-type Taken = Required<Pick<Restoration, 'onHost' | 'copy'>> & {
+type ChosenData = Required<Pick<Restoration, 'onHost' | 'copy'>> & {
   source: NonNullable<Restoration['source']>
 } & Comparison
 
 interface Comparison {
-  chosen: FoundSource & { data: Data }
+  chosen: SourceCandidate & { data: Data }
   /** All sources, with the revisions of the stopped survivors. */
-  compared: FoundSource[]
+  compared: SourceCandidate[]
 }
 
-/** Stops the surviving members, compares their data with the other sources, and puts the chosen data in place. */
+/**
+ * Chooses the data from which `recover` rebuilds a cluster. Stops the survivors (the members that still have their
+ * data), and compares their data with the other sources, such as backups. The chosen data lies on a host (`onHost`), or
+ * in a file on the controller. `copy` says where to download data on a host after the recovery. `expected` gives the
+ * size of the data before it is read.
+ */
 export async function takeNewest(
   session: Session,
-  found: readonly FoundSource[],
-  search: Search,
+  candidates: readonly SourceCandidate[],
+  search: SourceSearch,
   expected: SnapshotFacts,
-): Promise<Taken> {
+): Promise<ChosenData> {
   const { cluster } = session
-  const comparison = await withLocks(session, (locked) => choose(locked, found, search, expected))
+  const comparison = await withLocks(session, (locked) => choose(locked, candidates, search, expected))
   const { kind, name, label, data, backup } = comparison.chosen
   const revision = revisionOf(data)
   if ('onHost' in data) {
     const to = kind === 'backup' && backup ? fetchedPath(session, backup) : copyPath(session, search.clusterId, name)
     return { ...comparison, source: { label, revision }, onHost: data.onHost, copy: { of: data.onHost, to } }
   }
+  // A large file is uploaded to one host only, and tested there. The other members copy it from the first.
   const onHost = staysOnHosts(cluster, data)
     ? await withUploaded(session, data, (uploaded) => testFile(session, data, uploaded).then(() => uploaded))
     : undefined
   return { ...comparison, source: { label, file: data.file, sha256: data.sha256, revision }, onHost, copy: undefined }
 }
 
-/** Whether even a small database is checked and restored on its host, which needs etcd's tools there. */
+/**
+ * Whether the survivors' databases can be checked and restored on their hosts, without a download. That needs etcd's
+ * tools there, and a way to send the data to the other members.
+ */
 function survivorsKeepTheirData(cluster: Cluster, observed: ObservedState): boolean {
   const haveTools = survivorsOf(cluster, observed).every((host) => canBuildData(cluster, host, observed))
   return haveTools && (cluster.nodes.length === 1 || canSendData(cluster))
@@ -65,57 +74,66 @@ function survivorsKeepTheirData(cluster: Cluster, observed: ObservedState): bool
 
 async function choose(
   session: Session,
-  found: readonly FoundSource[],
-  { observed, clusterId, from, command, side }: Search,
+  candidates: readonly SourceCandidate[],
+  { observed, clusterId, from, command, side }: SourceSearch,
   expected: SnapshotFacts,
 ): Promise<Comparison> {
   const { cluster, emit } = session
+  // `doubts` has the reason for each survivor whose database cannot be trusted.
   const doubts = await settleSurvivors(session, observed, side)
-  const names = found
+  // Read the databases of all survivors, unless `--from` has chosen one, or one `side` of a cluster that has split.
+  const survivorNames = candidates
     .filter(
       ({ kind, name, data }) => kind === 'survivor' && data === undefined && (side ?? [from ?? name]).includes(name),
     )
     .map(({ name }) => name)
   const copyPathOf = (name: NodeName): string => copyPath(session, clusterId, name)
   const isLarge = staysOnHosts(cluster, expected)
-  const onHosts =
+  const hostReadings =
     isLarge || survivorsKeepTheirData(cluster, observed)
-      ? await readOnHosts(session, names, copyPathOf, { isLarge })
+      ? await readOnHosts(session, survivorNames, copyPathOf, { isLarge })
       : undefined
-  const readings = onHosts ?? (await readCopies(session, names, copyPathOf))
-  const examined = found.map((source) => {
-    const reading = readings[names.indexOf(source.name)]
+  const readings = hostReadings ?? (await readCopies(session, survivorNames, copyPathOf))
+  const examined = candidates.map((source) => {
+    const reading = readings[survivorNames.indexOf(source.name)]
     return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
   })
   const sources = [...examined, ...readings.flatMap(({ earlierCopy }) => earlierCopy ?? [])]
-  const [newest] = newestFirst(sources.filter(({ name }) => side?.includes(name)))
-  const chosen = chooseSource(sources, newest?.name ?? from, command)
+  // Undefined unless the user has chosen a side.
+  const [newestOfSide] = newestSourcesFirst(sources.filter(({ name }) => side?.includes(name)))
+  const chosen = chooseSource(sources, newestOfSide?.name ?? from, command)
   for (const source of sources)
-    emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${sourceText(source)}` })
-  for (const [index, name] of (onHosts ? [] : names).entries())
+    emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${recoverySourceText(source)}` })
+  // Delete the local files that were not chosen: fresh copies of databases, and snapshots made from the journal.
+  for (const [index, name] of (hostReadings ? [] : survivorNames).entries())
     if (name !== chosen.name && readings[index]?.earlierCopy === undefined) rmSync(copyPathOf(name))
   for (const { name, point, data: unused } of sources)
     if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
-  const data = chosen.data ?? (await readable(session, chosen))
+  const data = chosen.data ?? (await readSourceData(session, chosen))
   const problems = await checkRestore(session, data)
-  if (names.length > 0 && problems.some(({ warning }) => warning !== true)) warnOfStopped(session)
+  if (survivorNames.length > 0 && problems.some(({ warning }) => warning !== true)) warnOfStopped(session)
   refuse(session, problems)
   return { chosen: { ...chosen, data }, compared: sources }
 }
 
-type SurvivorData = Pick<FoundSource, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & { earlierCopy?: FoundSource }
+type SurvivorData = Pick<SourceCandidate, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & {
+  earlierCopy?: SourceCandidate
+}
 
 type CopyPathOf = (name: string) => string
 
-/** Returns undefined for small databases that their hosts could not compare. The controller can, with copies. */
+/**
+ * Examines the databases on their hosts. Returns undefined if the hosts could not compare them and they are small, so
+ * that the caller downloads and compares them instead.
+ */
 async function readOnHosts(
   session: Session,
   names: readonly NodeName[],
   copyPathOf: CopyPathOf,
   { isLarge }: { isLarge: boolean },
 ): Promise<SurvivorData[] | undefined> {
-  const places = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
-  const all = await examineDatabases(session, places)
+  const locations = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
+  const all = await examineDatabases(session, locations)
   if (!isLarge && all.some((each) => 'whyUncompared' in each)) return undefined
   warnOfUncompared(session, all)
   const readings = all.map(async (examined, index) =>
@@ -138,27 +156,30 @@ async function readCopies(
   return Promise.all(names.map(read))
 }
 
-/** Offers what an interrupted run has left. The member may have served since, so that does not count as its data. */
+/**
+ * Describes a survivor whose database cannot be read. An interrupted run may have left a downloaded copy of it, or data
+ * that it has prepared on the host. That becomes a separate source, because the member may have accepted writes since.
+ */
 async function withEarlierCopy(
   session: Session,
   host: NodeName,
   cause: string,
   copyPathOf: CopyPathOf,
 ): Promise<SurvivorData> {
-  const built = existsSync(copyPathOf(host))
+  const preparedFile = existsSync(copyPathOf(host))
     ? undefined
     : await findFile(session, preparedDatabase(session.cluster, host))
-  const name = copyPathOf(built === undefined ? host : `${host}-prepared`)
-  if (built !== undefined) await copyDatabase(session, host, name, built)
-  if (!existsSync(name)) return unreadable(cause)
+  const file = copyPathOf(preparedFile === undefined ? host : `${host}-prepared`)
+  if (preparedFile !== undefined) await copyDatabase(session, host, file, preparedFile)
+  if (!existsSync(file)) return unreadable(cause)
   const label =
-    built === undefined
+    preparedFile === undefined
       ? `an earlier copy of ${host}`
       : `the data that an interrupted restore has prepared on ${host}, from any source and with a raised revision`
-  const copy = await readCopy(name, session.signal)
+  const copy = await readCopy(file, session.signal)
   return {
     ...unreadable(cause),
-    earlierCopy: { ...copy, kind: 'file', name, label, isOfOtherCluster: built !== undefined },
+    earlierCopy: { ...copy, kind: 'file', name: file, label, isOfOtherCluster: preparedFile !== undefined },
   }
 }
 

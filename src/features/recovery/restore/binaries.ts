@@ -1,20 +1,20 @@
 import { DeployError } from '#base/errors.ts'
-import { bringBinaries, type Bring, type BroughtBinaries } from '#desired/fetch-binaries.ts'
+import { fetchBinaries, type BinariesNeeded, type BinariesToPush } from '#desired/fetch-binaries.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { hasVerifiedBinaries } from '#steps/binaries.ts'
 
 /** Fetches the binaries to the controller. If their source fails, it is enough that every host already has them. */
 export async function binariesForRestore(
-  context: Pick<Bring, 'cluster' | 'emit' | 'signal'>,
+  context: Pick<BinariesNeeded, 'cluster' | 'emit' | 'signal'>,
   observed: ObservedState,
-): Promise<BroughtBinaries | 'not-at-hand'> {
+): Promise<BinariesToPush | 'not-at-hand'> {
   const { cluster, emit, signal } = context
   const hosts = reachedHosts(observed)
-  const architectures = new Set(hosts.flatMap(([, on]) => on.architecture ?? []))
+  const architectures = new Set(hosts.flatMap(([, hostState]) => hostState.architecture ?? []))
   try {
-    return await bringBinaries({ cluster, emit, signal, architectures, download: true })
+    return await fetchBinaries({ cluster, emit, signal, architectures, download: true })
   } catch (error) {
-    const isEnough = hosts.every(([, on]) => hasVerifiedBinaries(cluster, on))
+    const isEnough = hosts.every(([, hostState]) => hasVerifiedBinaries(cluster, hostState))
     if (!(error instanceof DeployError) || signal.aborted || !isEnough) throw error
     emit({
       type: 'warning',

@@ -7,12 +7,12 @@ import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testBeforeRestore } from '#features/backups/api.ts'
 import { fetchBackup, fetchedPath, pathOf, readSnapshot, revisionOfFile, type BackupJson } from '#features/past/api.ts'
-import type { HostFile, Place } from '#observe/data/host-file.ts'
+import type { HostFile, DatabaseLocation } from '#observe/data/host-file.ts'
 import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { judgeBackup } from '../on-hosts/judge-backup.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
-import { restorationOf, startOver, type Restoration } from './recorded.ts'
+import { restorationOf, startOverAdvice, type Restoration } from './recorded.ts'
 
 /** The data for a new cluster: a file on the controller, or one that stays on its host. */
 export type Data = SnapshotToRestore | HostData
@@ -20,11 +20,12 @@ export type Data = SnapshotToRestore | HostData
 /** `file` only names the data in messages. */
 export type HostData = SnapshotFacts & Pick<SnapshotToRestore, 'totalKeys'> & { revision: number; onHost: HostFile }
 
+/** The path on the controller for a copy of a database. `name` is usually that of its node. */
 export function copyPath({ cluster, state }: Session, clusterId: string, name: string): string {
   return join(state.snapshotFolder(), `${cluster.name}-${clusterId}-${name}.db`)
 }
 
-export function placeOfData(data: Data): Place {
+export function locationOfData(data: Data): DatabaseLocation {
   return 'onHost' in data ? data.onHost : data
 }
 
@@ -54,21 +55,35 @@ export async function snapshotToUpload(
   record: OperationRecord,
   known: SnapshotToRestore | undefined,
 ): Promise<SnapshotToRestore & DesiredSnapshot> {
+  // `rescued` is the data of an interrupted attempt that has accepted writes. `raise` is added to the revision.
   const { source, rescued, raise } = restorationOf(record)
   const raised = raise === undefined ? {} : { raise }
   if (rescued === undefined && known !== undefined) return { ...known, ...raised }
   const { file = '', sha256 } = rescued ?? source ?? {}
-  const found = existsSync(file) ? await readSnapshot(session, file) : undefined
-  if (found !== undefined && found.sha256 === sha256) return { ...found, ...raised }
+  const snapshot = existsSync(file) ? await readSnapshot(session, file) : undefined
+  if (snapshot !== undefined && snapshot.sha256 === sha256) return { ...snapshot, ...raised }
   throw refusedError({
     message: `${file} is missing or was changed, but members may already have its data`,
-    next: [`get the file from ${record.controller}, or resume there: ${finishCommand(record)}`, startOver('FILE')],
+    next: [
+      `get the file from ${record.controller}, or resume there: ${finishCommand(record)}`,
+      startOverAdvice('FILE'),
+    ],
   })
 }
 
-/** The snapshot of the first member. It was verified before, and a second pass would prolong the outage. */
+/**
+ * Describes the file from which the first member is restored. It has no checksum here: the file was verified before,
+ * and a second pass would prolong the outage.
+ */
 export function dataOnHost({ path, sizeBytes }: HostFile, { raise }: Restoration): DesiredSnapshot {
-  return { file: path, sizeBytes, sha256: '', isProven: false, isOnHost: true, ...(raise !== undefined && { raise }) }
+  return {
+    file: path,
+    sizeBytes,
+    sha256: '',
+    isProven: false,
+    isFileOnHost: true,
+    ...(raise !== undefined && { raise }),
+  }
 }
 
 /** The revision that a member with this data reports. */

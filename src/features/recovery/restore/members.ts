@@ -1,9 +1,9 @@
 import { isSameMember, memberAt } from '#desired/recorded-members.ts'
-import { placeIn } from '#etcd/reported-url.ts'
+import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { isOnOwnHost, memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { isSamePlace, type RecordedMember } from '#pki/state.ts'
+import { hasSamePeerAddress, type RecordedMember } from '#pki/state.ts'
 
 /** The members of the old cluster: those in `pki/`, and those that only etcd knows, if it lists them without quorum. */
 export function oldMembers(
@@ -11,12 +11,13 @@ export function oldMembers(
   recorded: readonly RecordedMember[],
   observed: ObservedState,
 ): RecordedMember[] {
+  // A member that `pki/` does not record borrows its other settings from the first node.
   const [model] = nodes
   const unrecorded = (memberList(observed) ?? []).flatMap(({ id, name, peerUrls }) => {
-    const place = placeIn(peerUrls[0] ?? '')
-    if (model === undefined || place === undefined) return []
-    const isKnown = recorded.some((member) => member.name === name || member.peer.address === place.address)
-    return isKnown ? [] : [memberAt(model, name || id, place.address)]
+    const peerAddress = socketAddressIn(peerUrls[0] ?? '')
+    if (model === undefined || peerAddress === undefined) return []
+    const isKnown = recorded.some((member) => member.name === name || member.peer.address === peerAddress.address)
+    return isKnown ? [] : [memberAt(model, name || id, peerAddress.address)]
   })
   return [...recorded, ...unrecorded]
 }
@@ -37,13 +38,13 @@ export function missingMembers(
 }
 
 /** The size of the old cluster. `pki/` lacks a survivor whose join was interrupted, although it may vote already. */
-export function countMembers(old: readonly Node[], survivors: readonly Node[], gone: readonly Node[]): number {
+export function countMembers(old: readonly Node[], survivors: readonly Node[], deadHosts: readonly Node[]): number {
   const unrecorded = survivors.filter((node) => !old.some((member) => isSameMember(node, member)))
-  return Math.max(old.length + unrecorded.length, survivors.length + gone.length)
+  return Math.max(old.length + unrecorded.length, survivors.length + deadHosts.length)
 }
 
 export function isAmong(members: readonly Node[], node: Node): boolean {
-  return members.some((member) => isSamePlace(member, node))
+  return members.some((member) => hasSamePeerAddress(member, node))
 }
 
 export function namesOf(members: readonly Node[]): NodeName[] {

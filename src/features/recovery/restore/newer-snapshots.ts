@@ -2,7 +2,7 @@ import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import { timeText } from '#etcd/moment.ts'
 import { storedRevision } from '#etcd/snapshot/locks.ts'
-import { findFile, readPages, type Place } from '#observe/data/host-file.ts'
+import { findFile, readPages, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { timeOfSnapshot, savedOnController } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
@@ -18,20 +18,21 @@ export async function warnOfNewerSnapshot(
   commandFor: (file: string) => string,
 ): Promise<void> {
   const records = (await session.state.openPki())?.records
+  // Only snapshots from after the bootstrap of the last cluster are of that cluster.
   const formedMs = Date.parse((records?.formed ?? records?.closed.at(-1))?.formedAt ?? '')
-  const onHosts = session.cluster.nodes.map(({ name }) => unlessFailing(session, keptOn(session, name)))
+  const onHosts = session.cluster.nodes.map(({ name }) => unlessFailing(session, listKeptSnapshots(session, name)))
   const saved: Saved[] = [...savedOnController(session), ...(await Promise.all(onHosts)).flatMap((each) => each ?? [])]
   const [last] = saved.filter(({ timeMs }) => timeMs > formedMs).toSorted((a, b) => b.timeMs - a.timeMs)
   if (last === undefined) return
-  const found = await unlessFailing(session, revisionOf(session, last))
-  if (found === undefined || found <= revision) return
+  const savedRevision = await unlessFailing(session, readRevision(session, last))
+  if (savedRevision === undefined || savedRevision <= revision) return
   const { path, host, timeMs } = last
   const command = commandFor(host === undefined ? path : 'FILE')
   session.emit({
     type: 'warning',
     code: 'newer-snapshot',
     host,
-    message: `an operation has saved newer data of this cluster in ${path}: revision ${found} (${timeText(timeMs)})`,
+    message: `an operation has saved newer data of this cluster in ${path}: revision ${savedRevision} (${timeText(timeMs)})`,
     next: [`to use that snapshot${host === undefined ? '' : ', copy it to the controller, then'}: ${command}`],
   })
 }
@@ -44,7 +45,7 @@ interface Saved {
 }
 
 /** `--use-backup` leaves its snapshot on a host if the cluster has no backups. */
-async function keptOn({ cluster, connections, signal }: Session, host: string): Promise<Saved[]> {
+async function listKeptSnapshots({ cluster, connections, signal }: Session, host: string): Promise<Saved[]> {
   if (connections.get(host)?.kind !== 'connected') return []
   const directory = keptDirectory(cluster)
   const options = { what: `list ${directory}`, signal, timeoutMs: 30_000 }
@@ -55,7 +56,8 @@ async function keptOn({ cluster, connections, signal }: Session, host: string): 
   })
 }
 
-async function revisionOf(session: Session, { host, path }: Saved): Promise<number | undefined> {
-  const place: Place | undefined = host === undefined ? { file: path } : await findFile(session, { host, path })
-  return place && readPages(session, place, storedRevision)
+async function readRevision(session: Session, { host, path }: Saved): Promise<number | undefined> {
+  const location: DatabaseLocation | undefined =
+    host === undefined ? { file: path } : await findFile(session, { host, path })
+  return location && readPages(session, location, storedRevision)
 }

@@ -25,7 +25,7 @@ export function checkOldMembers(cluster: Cluster, observed: ObservedState, clust
   ])
 }
 
-/** Warns if the operation ends another one. */
+/** Warns if this restore cancels another unfinished operation. One that is only suspended goes on afterwards. */
 export function warnOfReplaced({ emit }: Session, { name, suspended, ...record }: OperationRecord): void {
   const { replaced } = restorationOf({ name, ...record })
   if (replaced === undefined || replaced.name === suspended?.name) return
@@ -56,9 +56,9 @@ export function keepingOldCluster(session: Session): Cancellation {
 
 /** The newest data may be on a disk that is only not mounted. */
 function checkData(cluster: Cluster, observed: ObservedState, clusterId: string): Problem[] {
-  return reachedHosts(observed).flatMap(([name, on]) =>
-    unmounted(clusterOn(cluster, name), on).length > 0
-      ? notMounted(cluster, name, on)
-      : checkHostIsOurs(cluster, name, on, clusterId),
+  return reachedHosts(observed).flatMap(([name, hostState]) =>
+    unmounted(clusterOn(cluster, name), hostState).length > 0
+      ? notMounted(cluster, name, hostState)
+      : checkHostIsOurs(cluster, name, hostState, clusterId),
   )
 }

@@ -10,16 +10,16 @@ import type { BeforeRun } from '#session/operation/run.ts'
  */
 export function duringTlsEnable<Found extends BeforeRun>(
   cluster: Cluster,
-  found: Found,
+  beforeRun: Found,
 ): { found: Found; asRestored(cluster: Cluster): Cluster } {
-  const { suspended, unfinished, observed } = found
-  if (suspended?.name !== 'tls enable') return { found, asRestored: (each) => each }
-  const answers = reachedHosts(observed).flatMap(([, on]) => acceptsHttp(cluster, on) ?? [])
+  const { suspended, unfinished, observed } = beforeRun
+  if (suspended?.name !== 'tls enable') return { found: beforeRun, asRestored: (each) => each }
+  const answers = reachedHosts(observed).flatMap(([, hostState]) => acceptsHttp(cluster, hostState) ?? [])
   // An interrupted restore may have removed the settings of all hosts, but its record has kept the decision.
   const isDecided =
     unfinished !== undefined && isRestore(unfinished) && (unfinished.claimed ?? suspended.claimed) !== true
   const keepsHttp = cluster.tls.mode !== 'off' && (isDecided || (answers.length > 0 && answers.every(Boolean)))
   return keepsHttp
-    ? { found, asRestored: (each) => withTlsStage(each, 'TLS between members') }
-    : { found: { ...found, suspended: undefined }, asRestored: (each) => each }
+    ? { found: beforeRun, asRestored: (each) => withTlsStage(each, 'TLS between members') }
+    : { found: { ...beforeRun, suspended: undefined }, asRestored: (each) => each }
 }

@@ -10,23 +10,24 @@ import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { memberList } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import type { Leave } from './run.ts'
+import type { AddFinalWarnings } from './run.ts'
 
 /**
  * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it.
- * `stored`: the number of alarms in the snapshot, if known. The caller holds the locks.
+ * `snapshotAlarmCount` is undefined if it is unknown. The caller holds the locks. `leave` adds a warning to the end of
+ * the output.
  */
 export async function proveWrites(
   { cluster, connections, emit, signal, fence }: Session,
   observed: ObservedState,
-  stored: number | undefined,
-  leave: Leave,
+  snapshotAlarmCount: number | undefined,
+  leave: AddFinalWarnings,
 ): Promise<DeployError | undefined> {
   const [node] = cluster.nodes
   if (node === undefined) return undefined
   const alarms = activeAlarms(observed)
   const ids = memberList(observed)?.map(({ id }) => id)
-  const disarms = stored !== 0 && areOfOldMembers(alarms, ids)
+  const disarms = snapshotAlarmCount !== 0 && areOfOldMembers(alarms, ids)
   const what = disarms ? 'clear the alarms of the old cluster, and try a write' : 'try a write'
   const script = { text: prove, args: [disarms ? 'yes' : '', ...memberAccess(cluster, node)] }
   const { code, stderr } = await task(emit, { id: 'prove-writes', what }, () =>
@@ -49,7 +50,10 @@ export async function proveWrites(
   })
 }
 
-/** etcdctl can only clear all alarms, so none is cleared if a member of the new cluster has raised one. */
+/**
+ * Whether there are alarms, and all come from members of the old cluster. `ids` are the members of the new one. etcdctl
+ * can only clear all alarms at once, so none may be cleared if a new member has raised one.
+ */
 export function areOfOldMembers(alarms: readonly Alarm[], ids: readonly string[] | undefined): boolean {
   return alarms.length > 0 && ids !== undefined && alarms.every(({ memberId }) => !ids.includes(memberId))
 }

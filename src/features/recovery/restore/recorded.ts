@@ -8,51 +8,56 @@ import type { HostFile } from '#observe/data/host-file.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
-import { absentIfInvalid, ownObject } from '#session/operation/arguments.ts'
+import { absentIfInvalid, trustedObject } from '#session/operation/arguments.ts'
 import { finishLine, nothingChanged, type RecordedOperation } from '#session/operation/recorded.ts'
 import type { RecordedLocks } from '../locks/current.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 
-/** The arguments in the operation record of `recover` and `snapshot restore`. */
+/**
+ * The arguments in the operation record of `recover` and `snapshot restore`, which replace a cluster by a new one with
+ * restored data. The record is a file that lets a later run resume an interrupted one.
+ */
 const schema = z.object({
   /** The ID of the cluster that is replaced. Absent if there was none. */
   clusterId: absentIfInvalid(z.string()),
-  gone: z.array(ownObject<RecordedMember>()).catch([]),
+  /** The members whose hosts are dead. */
+  gone: z.array(trustedObject<RecordedMember>()).catch([]),
+  /** The nodes whose hosts answered, and had a member's database. */
   survivors: z.array(z.string()).catch([]),
   /** The members of the new cluster, as `initial-cluster` has them. */
   members: z.string().catch(''),
-  /** The chosen data. Absent in the record that an older release has written for `snapshot restore`. */
-  source: absentIfInvalid(ownObject<Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>>()),
+  /** The chosen data. Older releases of etcd-deploy recorded only `sha256` for `snapshot restore`. */
+  source: absentIfInvalid(trustedObject<Pick<DataFile, 'label' | 'revision'> & Partial<DataFile>>()),
   /** Where that data lies, if only the member of this host is restored, and the others join it. */
-  onHost: absentIfInvalid(ownObject<HostFile>()),
+  onHost: absentIfInvalid(trustedObject<HostFile>()),
   /** A file that stays on its host during the outage, and is downloaded once the cluster is complete. */
-  copy: absentIfInvalid(ownObject<Copy>()),
-  /** The data of a new cluster that had served before it lost a host. It takes the place of `source`. */
-  rescued: absentIfInvalid(ownObject<DataFile>()),
+  copy: absentIfInvalid(trustedObject<Copy>()),
+  /** If the new cluster has served and then lost a host: its data, which takes the place of `source`. */
+  rescued: absentIfInvalid(trustedObject<DataFile>()),
   /** The amount by which the revision is raised. It must be the same on all members. */
   raise: absentIfInvalid(z.number()),
   /** The node, backup or file that the user has named. */
   from: absentIfInvalid(z.string()),
-  /** The hosts on the side of `from`, if the cluster was divided. */
+  /** If the cluster had split in two, the hosts on the same side as the node `from`. */
   side: absentIfInvalid(z.array(z.string())),
-  /** The directory and the moment for which the command has chosen `from`. */
+  /** The arguments, such as a directory and a moment, for which the command has chosen the backup in `from`. */
   asked: absentIfInvalid(z.string()),
-  /** The cluster ID that the user has chosen among the copies in `from`. */
+  /** The value of `--cluster-id`, if `from` is a directory with backups of several clusters. */
   ofCopies: absentIfInvalid(z.string()),
-  /** The user has declined the journal. */
+  /** `--no-journal`: the writes that were saved since the backup are not replayed. */
   withoutJournal: absentIfInvalid(z.literal(true)),
   /**
    * The databases with the users of the replaced cluster, and whether it had authentication on, if that is known.
-   * `ended`: the databases that `down` has left.
+   * `ended` has the databases that the command `down` has left behind when it removed a cluster.
    */
   oldUsers:
     absentIfInvalid(
-      ownObject<{ databases: HostFile[]; ended?: HostFile[] | undefined; wasOn?: boolean | undefined }>(),
+      trustedObject<{ databases: HostFile[]; ended?: HostFile[] | undefined; wasOn?: boolean | undefined }>(),
     ),
   /** The user wants the users and the authentication that the data has. */
   hasOldAuth: absentIfInvalid(z.literal(true)),
-  /** Absent if the data keeps all its leases. */
-  locks: absentIfInvalid(ownObject<RecordedLocks>()),
+  /** Concerns clients' locks, which are keys with a short lease. Absent if the data keeps all its leases. */
+  locks: absentIfInvalid(trustedObject<RecordedLocks>()),
   /** The data or the replaced cluster has the keys of Patroni. */
   hasPatroni: absentIfInvalid(z.literal(true)),
   /** For how long etcd stays down before the new cluster is formed, because Vault was running. */
@@ -60,8 +65,9 @@ const schema = z.object({
   /** `pki/` did not exist before. */
   hasNewCa: absentIfInvalid(z.literal(true)),
   /** The operation that was unfinished before. `--abort` brings its record back. */
-  replaced: absentIfInvalid(ownObject<OperationRecord>()),
-  edit: absentIfInvalid(ownObject<ReplacedLines>()),
+  replaced: absentIfInvalid(trustedObject<OperationRecord>()),
+  /** The lines of the inventory that the command has changed. */
+  edit: absentIfInvalid(trustedObject<ReplacedLines>()),
   /** The checksum of the data, where `source` is absent. */
   sha256: absentIfInvalid(z.string()),
 })
@@ -76,11 +82,13 @@ export interface DataFile {
   revision: number
 }
 
+/** Reads the arguments of a restore from its record. Keys that the schema does not know are kept. */
 export function restorationOf({ args }: OperationRecord): Restoration {
   return { ...args, ...schema.parse(args) }
 }
 
-export function startOver(file: string): string {
+/** The advice to give up an unfinished restore. */
+export function startOverAdvice(file: string): string {
   return `or start over: ${suggest`down`}, then ${suggest`snapshot restore ${file}`}`
 }
 
@@ -91,13 +99,15 @@ export function isUntouched(
   observed: ObservedState,
 ): boolean {
   const withOldData = survivorsOf(cluster, observed).filter((name) => {
-    const on = reached(observed, name)
-    // Data that was restored by hand has another ID. The marker is removed before the host gets the data of the new cluster.
-    return (on?.formed ?? on?.logIds)?.clusterId === clusterId
+    const hostState = reached(observed, name)
+    // Take the ID from the host's bootstrap marker, or else from the write-ahead log. The marker is removed before the
+    // host gets the data of the new cluster, and data that was restored by hand has another ID.
+    return (hostState?.formed ?? hostState?.logIds)?.clusterId === clusterId
   })
   return survivors.length > 0 && survivors.every((name) => withOldData.includes(name))
 }
 
+/** Tells other commands how far an unfinished restore has come. */
 export const recordedRestoration = {
   // Only the command itself has the data that its stages need.
   stages: () => Promise.resolve(undefined),

@@ -5,17 +5,21 @@ import { isLarge } from '#features/past/api.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { forgetStopped } from '#session/forget-ended.ts'
+import { forgetStopped } from '#session/forget-former-members.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { keepCopy, type Copy } from '../on-hosts/keep-copy.ts'
 import type { Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
 
-/** Warns about the size of the new cluster. If dead hosts leave fewer than three members, `reportNewCluster` does. */
-export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, gone: Situation['gone']): void {
+/**
+ * Warns about the number of members of the new cluster. If dead hosts leave fewer than three, `reportNewCluster`
+ * reports that instead.
+ */
+export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>, deadHosts: Situation['gone']): void {
   const count = cluster.nodes.length
-  if (gone.length === 0 || count >= 3) for (const message of countWarnings(count)) emit({ type: 'warning', message })
+  if (deadHosts.length === 0 || count >= 3)
+    for (const message of countWarnings(count)) emit({ type: 'warning', message })
 }
 
 /** Prints what clients and the operator must know about every restored cluster. */
@@ -40,8 +44,8 @@ export function reportNewCluster({ cluster, emit }: Session, { gone, rescued, ha
 }
 
 /**
- * Saves the first backup, fetches the promised copy, and reports on the gone hosts. Connecting to them costs seconds,
- * so it is tried again only while a large copy is downloaded.
+ * Saves the first backup, downloads `copy`, and checks whether the dead hosts are back (`ofGone`). Connecting to them
+ * costs seconds, so those that this run has already waited for are tried again only during a large download.
  */
 export async function finishOnController(
   { session, missing }: Pick<Situation, 'session' | 'missing'>,
@@ -49,18 +53,21 @@ export async function finishOnController(
   by: RestoredBy = { request: 'other' },
 ): Promise<{ saved: string | undefined; ofGone: Problem[] }> {
   await backUpAfterRestore(session, by)
-  const looking = forgetStopped(session, copy !== undefined && isLarge(copy.of) ? undefined : missing).catch(
+  const checkingDeadHosts = forgetStopped(session, copy !== undefined && isLarge(copy.of) ? undefined : missing).catch(
     (error: unknown) => {
       if (!session.signal.aborted) throw error
       return []
     },
   )
-  if (copy === undefined) return { saved: undefined, ofGone: await looking }
-  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), looking])
+  if (copy === undefined) return { saved: undefined, ofGone: await checkingDeadHosts }
+  const [isSaved, ofGone] = await Promise.all([keepCopy(session, copy), checkingDeadHosts])
   return { saved: isSaved ? copy.to : undefined, ofGone }
 }
 
-/** Whether the restore has raised the revision, which older releases cannot. Writes alone make no such difference. */
+/**
+ * Whether the restore has raised the revision, which older releases of etcd cannot. It adds a billion or more, whereas
+ * the writes since cannot have added a tenth of that.
+ */
 export function isRaised(revision: number, observed: ObservedState): boolean {
   return highestRevision(observed) > revision + 100_000_000
 }

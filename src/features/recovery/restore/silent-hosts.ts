@@ -8,74 +8,89 @@ import type { Session } from '#session/session.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import { namesOf } from './members.ts'
 
-// `recover` does its work while it waits for the dead hosts. If one answers after all, the run begins again.
-
-/** Both functions throw if a host has answered. */
+/**
+ * A silent host has not answered SSH so far. To save time, `recover` presumes that it is dead, and goes on while the
+ * login is still pending. If the host answers after all, both functions throw, and the run begins again.
+ */
 export interface Silence {
   /** Waits until the first login to each host has failed. */
   waitOut(): Promise<void>
-  /** Call it last before the record is written. From then on, the hosts count as dead. */
+  /**
+   * Like `waitOut`, but from then on the hosts count as dead for good. Call it right before the recovery is recorded.
+   */
   giveUp(): Promise<void>
 }
 
 export interface Watch extends Silence {
-  /** Its questions try the hosts again while they are open, and are withdrawn if one answers. */
+  /** A session whose prompts retry the silent hosts while they are open, and are withdrawn if one answers. */
   session: Session
   /** Takes every host for dead that has not answered so far. */
   presumeDead(): void
-  /** After a failure: the hosts that have answered. `wasHasty`: slow hosts have not had their full time yet. */
+  /**
+   * Call it after the run has failed. Returns the hosts that have answered after all. `wasHasty` says that the first
+   * logins had a shortened time-out.
+   */
   answered(wasHasty: boolean): Promise<NodeName[]>
 }
 
-/** `seenBefore`: the hosts that have ended an earlier round. Their jump host may refuse each login without a prompt. */
-export function watchSilentHosts(session: Session, firstLogins: Promise<void>, seenBefore: readonly NodeName[]): Watch {
+/**
+ * Watches the silent hosts during one attempt at the command. `firstLogins` resolves once each host has been tried.
+ *
+ * `answeredEarlier` lists the hosts that have already made the run begin again. For them, a refused login no longer
+ * counts as an answer: a jump host may refuse every login, and the run would then begin again forever.
+ */
+export function watchSilentHosts(
+  session: Session,
+  firstLogins: Promise<void>,
+  answeredEarlier: readonly NodeName[],
+): Watch {
   const { cluster, ask, reveal } = session
   const connections = session.connections as Map<string, Connection>
-  const answeredLater = new Set<NodeName>()
+  const answeredRetry = new Set<NodeName>()
   const hostIsBack = new AbortController()
-  let watched: Node[] = []
-  let wasAsked = false
+  let presumedDead: Node[] = []
+  let hasPrompted = false
   let hasGivenUp = false
 
-  const back = (): NodeName[] => [
-    ...new Set([...namesOf(watched).filter((name) => !isSilent(connections.get(name))), ...answeredLater]),
+  const answeredHosts = (): NodeName[] => [
+    ...new Set([...namesOf(presumedDead).filter((name) => !isSilent(connections.get(name))), ...answeredRetry]),
   ]
 
   async function waitOut(): Promise<void> {
     await firstLogins
-    if (back().length > 0) hostIsBack.abort()
+    if (answeredHosts().length > 0) hostIsBack.abort()
     hostIsBack.signal.throwIfAborted()
   }
 
-  /** Returns true if another try makes sense. A host that refuses the login is alive. */
+  /** Logs in once more, and returns true if the host still does not answer. A host that refuses the login is alive. */
   async function tryAgain({ name, ssh, timeouts }: Node, signal: AbortSignal): Promise<boolean> {
     const { connectAll } = await import('#host/connect.ts')
     const options = { concurrency: 1, signal, timeoutMs: timeouts.connectMs, revealSecret: reveal }
     const tried = await connectAll(new Map([[name, ssh]]), options)
     closeAll(tried)
     signal.throwIfAborted()
-    if (isUnreached(tried.get(name))) return true
-    if (tried.get(name)?.kind !== 'connected' && seenBefore.includes(name)) return false
-    answeredLater.add(name)
+    if (didNotAnswer(tried.get(name))) return true
+    if (tried.get(name)?.kind !== 'connected' && answeredEarlier.includes(name)) return false
+    answeredRetry.add(name)
     hostIsBack.abort()
     return false
   }
 
-  async function whileTrying(question: () => Promise<boolean>): Promise<boolean> {
-    const closed = new AbortController()
+  async function retryHostsDuring(question: () => Promise<boolean>): Promise<boolean> {
+    const promptClosed = new AbortController()
     const keepTrying = async (node: Node): Promise<void> => {
-      do await sleep(1000, undefined, { signal: closed.signal })
-      while (await tryAgain(node, closed.signal))
+      do await sleep(1000, undefined, { signal: promptClosed.signal })
+      while (await tryAgain(node, promptClosed.signal))
     }
-    for (const node of hasGivenUp ? [] : watched) keepTrying(node).catch(() => {})
-    wasAsked = true
-    return question().finally(() => closed.abort())
+    for (const node of hasGivenUp ? [] : presumedDead) keepTrying(node).catch(() => {})
+    hasPrompted = true
+    return question().finally(() => promptClosed.abort())
   }
 
   const asking: AskPerson = {
     ...ask,
-    confirm: (question, flag) => whileTrying(() => ask.confirm(question, flag, hostIsBack.signal)),
-    typed: (question, expected, flag) => whileTrying(() => ask.typed(question, expected, flag, hostIsBack.signal)),
+    confirm: (question, flag) => retryHostsDuring(() => ask.confirm(question, flag, hostIsBack.signal)),
+    typed: (question, expected, flag) => retryHostsDuring(() => ask.typed(question, expected, flag, hostIsBack.signal)),
   }
   return {
     session: { ...session, ask: asking },
@@ -84,15 +99,18 @@ export function watchSilentHosts(session: Session, firstLogins: Promise<void>, s
     presumeDead() {
       for (const { name } of cluster.nodes.filter((node) => !connections.has(node.name)))
         connections.set(name, { kind: 'unreachable', error: new HostSilent({ host: name, message: 'no answer yet' }) })
-      watched = cluster.nodes.filter(({ name }) => isSilent(connections.get(name)))
+      presumedDead = cluster.nodes.filter(({ name }) => isSilent(connections.get(name)))
     },
     async answered(wasHasty) {
       if (hasGivenUp) return []
       await firstLogins
-      const slow = cluster.nodes.filter(({ name }) => isUnreached(connections.get(name)) && !seenBefore.includes(name))
-      if (wasHasty && !wasAsked && back().length === 0)
+      const slow = cluster.nodes.filter(
+        ({ name }) => didNotAnswer(connections.get(name)) && !answeredEarlier.includes(name),
+      )
+      // The first logins were cut short, and no prompt has retried them, so give these hosts their full time once.
+      if (wasHasty && !hasPrompted && answeredHosts().length === 0)
         await Promise.all(slow.map((node) => tryAgain(node, session.signal)))
-      return back()
+      return answeredHosts()
     },
   }
 }
@@ -101,8 +119,8 @@ function isSilent(connection: Connection | undefined): boolean {
   return connection?.kind === 'unreachable' && connection.error instanceof HostSilent
 }
 
-/** Also true if sshd answers too slowly, but false if it has refused the login. */
-export function isUnreached(connection: Connection | undefined): boolean {
+/** Like `isSilent`, but also true if sshd answers too slowly. False if it has refused the login. */
+export function didNotAnswer(connection: Connection | undefined): boolean {
   const error = connection?.kind === 'unreachable' ? connection.error : undefined
   return isSilent(connection) || (error instanceof DeployError && error.code === 'ssh-unreachable')
 }

@@ -13,64 +13,83 @@ import { mayHaveServed } from '../on-hosts/lost-members.ts'
 import { countMembers, isAmong, missingMembers, oldMembers } from './members.ts'
 import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
 
-/** What a restore or a recovery finds, also one that resumes. */
+/**
+ * The state from which a new or resumed restore starts. `clusterId` is that of the old cluster, `gone` has the members
+ * whose hosts are dead, and `survivors` the nodes that still have a member's database.
+ */
 export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'> {
   /** Only the hosts of the new cluster. */
   session: Session
   observed: ObservedState
   store: PkiStore | undefined
-  /** The members among `gone` that no earlier run has given up. */
+  /** The part of `gone` that is new in this run: members whose hosts were not read, and not yet recorded as dead. */
   missing: RecordedMember[]
   /** The number of members of the old cluster. */
   total: number
   /** The record of the run that this one resumes. */
   earlier: Restoration | undefined
   /**
-   * The record in `earlier`, once its source is final. Until then each run chooses the source again, as the old cluster
-   * may have served meanwhile.
+   * The same record as `earlier`, but only once its source is final. The source is the snapshot or database to restore.
+   * While the old data is untouched, each run chooses the source again, as the old cluster may have served meanwhile.
    */
   settled: Restoration | undefined
-  /** No old cluster is left, so hosts may have the data of the new one. */
+  /**
+   * The old cluster has ended: there was none to replace, or the run is resumed and `pki/` no longer records it. Data
+   * on the hosts may then be that of the new cluster.
+   */
   hasEnded: boolean
 }
 
-/** `present`: the ID of the cluster that a new operation would replace. */
+/**
+ * Works out where a restore stands, from the hosts, `pki/` and the record of an interrupted run: which hosts are dead,
+ * which still have data, and whether the data to restore can still be chosen. `fullSession` includes the dead hosts.
+ * `presentClusterId` is the cluster that a new operation would replace; a resumed one takes the ID from its record.
+ */
 export function situationOf(
-  whole: Session,
-  { observed: all, own }: BeforeRun,
+  fullSession: Session,
+  { observed: all, resumedRecord }: BeforeRun,
   store: PkiStore | undefined,
-  present: string | undefined,
+  presentClusterId: string | undefined,
 ): Situation {
-  const earlier = own && restorationOf(own)
-  const clusterId = earlier === undefined ? present : earlier.clusterId
+  const earlier = resumedRecord && restorationOf(resumedRecord)
+  const clusterId = earlier === undefined ? presentClusterId : earlier.clusterId
+  // `records.formed` is the cluster that `pki/` records as existing.
   const hasEnded = clusterId === undefined || (earlier !== undefined && store?.records.formed?.clusterId !== clusterId)
-  const hasBegun = earlier !== undefined && (hasEnded || !isUntouched(whole.cluster, earlier, all))
-  const settled = hasBegun && !hasLostSource(earlier, store, all) ? earlier : undefined
-  const old = hasEnded || store === undefined ? [] : membersOf(whole, store, all)
-  const confirmed = earlier?.gone ?? []
-  const missing = missingMembers(whole.cluster, old, all)
-    .filter((member) => !isAmong(confirmed, member))
+  const hasChangedData = earlier !== undefined && (hasEnded || !isUntouched(fullSession.cluster, earlier, all))
+  const settled = hasChangedData && !hasLostSource(earlier, store, all) ? earlier : undefined
+  const oldMemberList = hasEnded || store === undefined ? [] : membersOf(fullSession, store, all)
+  const goneEarlier = earlier?.gone ?? []
+  const missing = missingMembers(fullSession.cluster, oldMemberList, all)
+    .filter((member) => !isAmong(goneEarlier, member))
     .map((member): RecordedMember => ({ ...member, settings: {}, gone: true }))
-  const gone = [...confirmed, ...missing]
-  const cluster = { ...whole.cluster, nodes: whole.cluster.nodes.filter((node) => !isAmong(gone, node)) }
+  const gone = [...goneEarlier, ...missing]
+  const cluster = {
+    ...fullSession.cluster,
+    nodes: fullSession.cluster.nodes.filter((node) => !isAmong(gone, node)),
+  }
   const observed = hostsOf(cluster, all)
   const session = {
-    ...whole,
+    ...fullSession,
     cluster,
-    connections: new Map([...whole.connections].filter(([name]) => observed.hosts.has(name))),
+    connections: new Map([...fullSession.connections].filter(([name]) => observed.hosts.has(name))),
   }
-  const survivors = hasBegun
+  // Once the old data is no longer all in place, the hosts do not show who had it, so take the survivors from the
+  // record. If the source must be chosen again, leave out those whose hosts have died since.
+  const survivors = hasChangedData
     ? earlier.survivors.filter((name) => settled !== undefined || observed.hosts.has(name))
     : survivorsOf(cluster, observed)
   const total = countMembers(
-    old,
+    oldMemberList,
     cluster.nodes.filter(({ name }) => survivors.includes(name)),
     gone,
   )
   return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
 }
 
-/** Members with different member lists cannot form a cluster. Only a host that is gone is a reason to start over. */
+/**
+ * Refuses to resume if the inventory's members have changed, as members with different lists cannot form a cluster.
+ * Only dead hosts may be missing.
+ */
 export function checkSameMembers(
   { cluster }: Pick<Session, 'cluster'>,
   { members, gone }: Pick<Restoration, 'members' | 'gone'>,
@@ -96,7 +115,7 @@ function hasLostSource(earlier: Restoration, store: PkiStore | undefined, observ
   )
 }
 
-/** The member list of a cluster with quorum is newer than `pki/`. */
+/** The members of the old cluster according to `pki/`, without those that a cluster with quorum no longer lists. */
 function membersOf({ cluster }: Session, store: PkiStore, observed: ObservedState): RecordedMember[] {
   const old = oldMembers(cluster, store.records.formed?.members ?? membersByCertificate(cluster, store), observed)
   return hasQuorum(cluster, observed) ? old.filter((member) => mayStillBeMember(cluster, member, observed)) : old

@@ -11,12 +11,14 @@ import type { Session } from '#session/session.ts'
 import { uploadDirectory } from '../on-hosts/directories.ts'
 import { kibToRestore } from './amounts.ts'
 
-/** The old data is only renamed, so it frees no space for the new cluster. */
+/** Checks that each host has the disk space for the restored data. The old data is only renamed, so it frees none. */
 export async function checkSpace(session: Session, observed: ObservedState, sizeBytes: number): Promise<Problem[]> {
-  const found = reachedHosts(observed).flatMap(([host, on]) =>
-    shortages(clusterOn(session.cluster, host), on, sizeBytes).map((short) => describe(session, host, on, short)),
+  const lookups = reachedHosts(observed).flatMap(([host, hostState]) =>
+    shortages(clusterOn(session.cluster, host), hostState, sizeBytes).map((short) =>
+      shortageProblems(session, host, hostState, short),
+    ),
   )
-  return (await Promise.all(found)).flat()
+  return (await Promise.all(lookups)).flat()
 }
 
 interface Shortage {
@@ -35,16 +37,17 @@ export function shortages(
   return [...space]
     .filter(([path]) => path !== paths.bin)
     .map(([path, { freeKiB }]) => {
+      // A separate directory for the write-ahead log needs room for its first files only.
       const neededKiB = path === paths.data ? kibToRestore(sizeBytes) + binariesKiB : kibToRestore(0)
       return { path, freeKiB, neededKiB }
     })
     .filter(({ freeKiB, neededKiB }) => freeKiB < neededKiB)
 }
 
-async function describe(
+async function shortageProblems(
   { cluster, connections, signal }: Session,
   host: NodeName,
-  on: ReachedHost,
+  hostState: ReachedHost,
   { path, freeKiB, neededKiB }: Shortage,
 ): Promise<Problem[]> {
   const script = { text: listUsage, args: [path, cluster.backup?.directory ?? ''] }
@@ -56,7 +59,7 @@ async function describe(
   // The upload of an interrupted run is used again.
   const uploadedMiB = usage.find(({ name }) => name === uploadDirectory(cluster, host))?.mib ?? 0
   if (freeKiB + uploadedMiB * 1024 >= neededKiB) return []
-  const entries = path === clusterOn(cluster, host).paths.data ? on.dataEntries : on.walEntries
+  const entries = path === clusterOn(cluster, host).paths.data ? hostState.dataEntries : hostState.walEntries
   const renamed = entries.filter((entry) => entry.startsWith('member.')).map((entry) => `${path}/${entry}`)
   const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
   return refusalOn(host, {

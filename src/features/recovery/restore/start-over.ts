@@ -9,7 +9,7 @@ import { endMembers } from '#features/cluster/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { initialCluster, peerUrl } from '#inventory/network/urls.ts'
 import { clusterTokenOn } from '#observe/cluster-token.ts'
-import { databasesOn } from '#observe/data/host-file.ts'
+import { readDatabasesOn } from '#observe/data/host-file.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -28,27 +28,39 @@ import { checkSpace } from './space.ts'
 import { stopMembers } from './stop-members.ts'
 
 /**
- * If a host dies while the new cluster is formed, the others start over without it, as their data lists it as a member.
- * If they have had a quorum, clients may have written already. Then this function stops them, and returns their newest
- * data as the source. Each run does so while that data is in place, because a boot starts the members again.
+ * If a host dies while a restore bootstraps the new cluster, the others must start over without it, as their data lists
+ * it as a member. But clients may already have written to that abandoned attempt. This function then stops its members,
+ * and returns their newest data (`rescued`) as the source of the next attempt, with the amount by which to `raise` its
+ * revision. While that data is in place, each resumed run copies it anew, as a reboot starts the members.
  */
 export async function rescueWrites(situation: Situation): Promise<Pick<Restoration, 'rescued' | 'raise'>> {
-  const { session: whole, observed, hasEnded, earlier } = situation
-  // A cluster that is formed through one member does not start over: it removes the member of a dead host.
+  const { session: unlockedSession, observed, hasEnded: oldClusterHasEnded, earlier } = situation
+  // `earlier` is the record of the interrupted restore. With `onHost`, it restores one member and lets the others join.
+  // Such a restore need not start over, as it can remove the member of a dead host.
   if (earlier?.onHost !== undefined) return {}
-  const { cluster } = whole
-  const served = reachedHosts(observed)
-    .filter(([name, on]) => on.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, observed).includes(name))
+  const { cluster } = unlockedSession
+  // The unit creates `wasReady` once its member is ready for clients.
+  const mayHaveWrites = reachedHosts(observed)
+    .filter(
+      ([name, hostState]) =>
+        hostState.files.has(layoutOf(cluster).wasReady) && survivorsOf(cluster, observed).includes(name),
+    )
     .map(([name]) => name)
   const attempt = abandonedAttempt(cluster, observed)
-  if (!hasEnded || attempt === undefined) return {}
-  const data = await largestDatabase(whole, await databasesOn(whole, survivorsOf(cluster, observed)))
-  refuse(whole, [...checkQuota(cluster, data), ...(await checkSpace(whole, observed, data.sizeBytes))])
-  if (served.length === 0) return {}
-  return withLocks(whole, async (session) => {
+  if (!oldClusterHasEnded || attempt === undefined) return {}
+  const data = await largestDatabase(
+    unlockedSession,
+    await readDatabasesOn(unlockedSession, survivorsOf(cluster, observed)),
+  )
+  refuse(unlockedSession, [
+    ...checkQuota(cluster, data),
+    ...(await checkSpace(unlockedSession, observed, data.sizeBytes)),
+  ])
+  if (mayHaveWrites.length === 0) return {}
+  return withLocks(unlockedSession, async (session) => {
     await stopMembers(session, observed)
     const copies: DataFile[] = []
-    for (const name of served) {
+    for (const name of mayHaveWrites) {
       const file = copyPath(session, attempt.clusterId, name)
       if (!(await copyDatabase(session, name, file)))
         session.emit({
@@ -68,12 +80,12 @@ export async function rescueWrites(situation: Situation): Promise<Pick<Restorati
 }
 
 /** Ends the members of an attempt that had other hosts, and renames their data. */
-export async function endAbandoned(session: Session, gone: readonly RecordedMember[]): Promise<void> {
+export async function endAbandoned(session: Session, deadHosts: readonly RecordedMember[]): Promise<void> {
   const { cluster } = session
   const attempt = abandonedAttempt(cluster, await observeHosts(session))
   if (attempt === undefined) return
   const { clusterId, token, peerUrls } = attempt
-  const members = gone.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
+  const members = deadHosts.filter((member) => peerUrls.includes(peerUrl(cluster, member)))
   // The attempt is recorded first, because the hosts no longer show it once its members have ended.
   await (await session.state.openPki())?.records.abandon({ clusterId, token, members }, new Date())
   await endMembers(session, clusterId, { isRestoring: true })
@@ -85,16 +97,21 @@ interface Attempt {
   peerUrls: string[]
 }
 
-/** The settings of a member are written before its data, and removed after it. */
+/**
+ * Finds a bootstrap on the hosts that had other members than `cluster`. It looks at the members' settings files, as a
+ * host has these whenever it has data: they are written before the data, and removed after it.
+ */
 function abandonedAttempt(cluster: Cluster, observed: ObservedState): Attempt | undefined {
-  return reachedHosts(observed).flatMap(([, on]) => attemptOn(cluster, on) ?? [])[0]
+  return reachedHosts(observed).flatMap(([, hostState]) => attemptOn(cluster, hostState) ?? [])[0]
 }
 
-function attemptOn(cluster: Cluster, on: ReachedHost): Attempt | undefined {
-  if (ownershipOf(cluster, on, 'settings').kind !== 'ours')
-    return on.formed && { clusterId: on.formed.clusterId, token: on.formed.token, peerUrls: [] }
-  const settings = envValues(on.files.get(layoutOf(cluster).env)?.text ?? '')
-  const [members, token] = [settings['ETCD_INITIAL_CLUSTER'] ?? '', clusterTokenOn(cluster, on) ?? '']
+function attemptOn(cluster: Cluster, hostState: ReachedHost): Attempt | undefined {
+  // Without our settings file, only the host's bootstrap marker (`formed`) can identify the attempt.
+  if (ownershipOf(cluster, hostState, 'settings').kind !== 'ours')
+    return hostState.formed && { clusterId: hostState.formed.clusterId, token: hostState.formed.token, peerUrls: [] }
+  const settings = envValues(hostState.files.get(layoutOf(cluster).env)?.text ?? '')
+  const members = settings['ETCD_INITIAL_CLUSTER'] ?? ''
+  const token = clusterTokenOn(cluster, hostState) ?? ''
   if (members === initialCluster(cluster)) return undefined
   const peerUrls = members.split(',').map((member) => member.slice(member.indexOf('=') + 1))
   return { clusterId: idsOfNewCluster(peerUrls, token).clusterId, token, peerUrls }

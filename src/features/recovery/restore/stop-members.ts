@@ -29,7 +29,10 @@ export function startMembers(session: Session, hosts: readonly NodeName[]): Prom
   return withLocks(session, async (locked) => throwAll(await changeHosts(locked, wave, 1)))
 }
 
-/** Applies a wave, and counts its hosts as changed. Returns the failures. */
+/**
+ * Applies one batch of changes (a wave, with its `number` in the run), and notes its hosts as changed. Returns the
+ * failures.
+ */
 export async function changeHosts(session: Session, wave: EtcdChange[], number: number): Promise<DeployError[]> {
   if (wave.length === 0) return []
   for (const { host } of wave) session.changed.add(host)

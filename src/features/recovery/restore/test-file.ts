@@ -4,31 +4,34 @@ import { copyFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { DeployError, refusedError } from '#base/errors.ts'
+import { prepareSecretFile } from '#base/secret-files.ts'
 import { suggest } from '#base/suggest.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
-import { testBeforeRestore, testRestore, type Tested } from '#features/backups/api.ts'
+import { testBeforeRestore, testRestore, type SnapshotToTest } from '#features/backups/api.ts'
 import type { HostFile } from '#observe/data/host-file.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy, isLeader } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
-import { isRead } from '#preflight/data/snapshot-fits.ts'
+import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 
 /**
- * Only etcd's own tools can prove that they restore a file. A host that cannot test is no reason to refuse it, unless
- * the controller cannot read it either: then nothing has checked the file for which a cluster would end.
+ * Test-restores a local file on a host, as only etcd's own tools can prove that they restore it. If the host cannot run
+ * the test, that is only a warning. But if the controller cannot read the database either, it is an error: the cluster
+ * would be replaced with a file that nothing has checked.
  */
 export function testFile(session: Session, snapshot: SnapshotToRestore, uploaded?: HostFile): Promise<void> {
-  const test = async (tested: Tested): Promise<void> =>
-    void (await (isRead(snapshot) ? testBeforeRestore : testStrictly)(session, tested))
+  const test = async (target: SnapshotToTest): Promise<void> =>
+    void (await (isDatabaseReadable(snapshot) ? testBeforeRestore : testStrictly)(session, target))
   if (uploaded === undefined) return withUpload(session, snapshot, test)
   return test({ host: uploaded.host, path: uploaded.path, local: snapshot.file })
 }
 
-/** Also throws if the host cannot test. */
-export async function testStrictly(session: Session, tested: Tested): Promise<void> {
-  const message = await testRestore(session, tested).catch((error: unknown) => {
+/** Runs the test restore, and throws not only for a bad file, but also if the host cannot run the test. */
+export async function testStrictly(session: Session, target: SnapshotToTest): Promise<void> {
+  const message = await testRestore(session, target).catch((error: unknown) => {
     if (error instanceof DeployError)
+      // Replace the advice, which would say that a restore does not need this test.
       error.next.splice(
         0,
         Infinity,
@@ -39,13 +42,14 @@ export async function testStrictly(session: Session, tested: Tested): Promise<vo
   session.emit({ type: 'note', message })
 }
 
-/** Copies a file. With its checksum at the end, the copy of a member's own file is an ordinary snapshot. */
+/** Copies a snapshot. If it lacks the checksum at its end, as a member's own database does, the copy gets one. */
 export async function copyWithChecksum(
   { file, isProven, sha256 }: SnapshotToRestore,
   copy: string,
 ): Promise<SnapshotToRestore> {
+  const mode = prepareSecretFile(copy)
   await copyFile(file, copy)
-  chmodSync(copy, 0o600)
+  chmodSync(copy, mode)
   if (!isProven) appendFileSync(copy, Buffer.from(sha256, 'hex'))
   return snapshotToRestore(copy, {})
 }
@@ -54,10 +58,10 @@ export async function copyWithChecksum(
 export async function withUpload<T>(
   session: Session,
   snapshot: SnapshotToRestore,
-  test: (tested: Tested) => Promise<T>,
+  test: (target: SnapshotToTest) => Promise<T>,
 ): Promise<T> {
   const hosts = reachedHosts(await observeHosts(session))
-  const [host] = hosts.find(([, on]) => isHealthy(on) && !isLeader(on)) ?? hosts[0] ?? []
+  const [host] = hosts.find(([, hostState]) => isHealthy(hostState) && !isLeader(hostState)) ?? hosts[0] ?? []
   if (host === undefined) throw refusedError({ message: 'no host can be reached', next: suggest`status` })
   const upload = ({ file, sizeBytes, sha256 }: SnapshotToRestore): Promise<T> =>
     test({ host, upload: { kind: 'file', path: file, size: sizeBytes, sha256 } })

@@ -8,12 +8,12 @@ import type { LockFacts } from '../locks/facts.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 import { staysOnHosts } from '../on-hosts/stays-on-hosts.ts'
 import type { Situation } from '../restore/situation.ts'
-import type { Source } from './source.ts'
+import type { RestoreSource } from './source.ts'
 
 /** What `snapshot restore` has read before it asks. */
 export interface RestoreFacts extends Pick<Situation, 'observed' | 'survivors'> {
   cluster: Cluster
-  source: Source
+  source: RestoreSource
   locks: LockFacts
   flags: SnapshotFlags
   /** The databases of the members that answer, the newest first. */
@@ -24,14 +24,14 @@ export interface RestoreFacts extends Pick<Situation, 'observed' | 'survivors'> 
   earlierCopy: Copy | undefined
 }
 
-export interface Decision {
-  source: Source
+export interface RestoreDecision {
+  source: RestoreSource
   locks: LockDecision
-  present: Keeping
+  present: PresentDataKeeping
 }
 
 /** How the present data is kept for an undo. It is renamed in any case. */
-export type Keeping =
+export type PresentDataKeeping =
   | { how: 'only renamed' }
   /** No member answers, although the hosts have data. */
   | { how: 'cannot be saved' }
@@ -42,12 +42,13 @@ export type Keeping =
   | { how: 'later download'; databases: readonly HostFile[] }
   | { how: 'as planned earlier'; copy: Copy }
 
-export function decideRestore(facts: RestoreFacts): Decision {
+export function decideRestore(facts: RestoreFacts): RestoreDecision {
   return { source: facts.source, locks: decideLocks(facts.locks), present: howToKeep(facts) }
 }
 
-function howToKeep({ cluster, observed, source, flags, earlierCopy, ...facts }: RestoreFacts): Keeping {
+function howToKeep({ cluster, observed, source, flags, earlierCopy, ...facts }: RestoreFacts): PresentDataKeeping {
   if (flags.snapshot === false) return { how: 'only renamed' }
+  // No member answers, so none can give a snapshot.
   if (highestRevision(observed) === 0) {
     if (earlierCopy !== undefined) return { how: 'as planned earlier', copy: earlierCopy }
     return { how: facts.survivors.length > 0 ? 'cannot be saved' : 'only renamed' }

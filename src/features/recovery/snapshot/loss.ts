@@ -16,7 +16,7 @@ export interface Loss {
 /** Describes what a restore over an existing cluster loses: in time, and then in revisions and keys. */
 export function lossLines({ restored, present, changes, now }: Loss): [string, ...string[]] {
   const time = restored.time === undefined ? undefined : timeText(restored.time, now)
-  // A file that was copied is newer than its data.
+  // The time of a file may be that of a later copy, so it is not given as the time of the data.
   const since = restored.kind === 'file' ? 'the snapshot' : (time ?? 'the snapshot')
   const fileTime = restored.kind === 'file' && time !== undefined ? `; its file is from ${time}` : ''
   const from = present.revision === undefined ? 'an unknown revision, as no member reports it,' : dataText(present)
@@ -38,5 +38,6 @@ function dataText({ revision, keys }: Data): string {
 function timeText(time: string, now: Date): string {
   const ageS = (now.getTime() - Date.parse(time)) / 1000
   const short = time.replace(/\.\d+Z$/, 'Z')
+  // A time in the future, beyond a small difference of clocks, has no age.
   return ageS > -30 ? `${short} (${ageS < 60 ? 'less than a minute' : ageText(ageS)} ago)` : short
 }

@@ -2,7 +2,7 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
-import { databasesOn, type HostFile } from '#observe/data/host-file.ts'
+import { readDatabasesOn, type HostFile } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { isLeader } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
@@ -11,26 +11,31 @@ import type { Session } from '#session/session.ts'
 import { takeSnapshot } from '#snapshots/take.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 import type { Situation } from '../restore/situation.ts'
-import type { Decision } from './decide.ts'
+import type { RestoreDecision } from './decide.ts'
 import { reportUndo, undoOnHostsText } from './undo.ts'
 
-/** The databases of the members that answer. The leader counts as the newest, because it is stopped last. */
+/**
+ * The databases of the members that answer, the newest first. The leader counts as the newest, as it is stopped last.
+ */
 export async function servingDatabases({ session, observed }: Situation): Promise<HostFile[]> {
   const hosts = reachedHosts(observed)
-    .flatMap(([host, on]) => (on.etcd?.status === undefined ? [] : [{ host, leads: isLeader(on), ...on.etcd.status }]))
+    .flatMap(([host, hostState]) =>
+      hostState.etcd?.status === undefined ? [] : [{ host, leads: isLeader(hostState), ...hostState.etcd.status }],
+    )
     .toSorted((a, b) => Number(b.leads) - Number(a.leads) || Number(b.revision - a.revision))
     .map(({ host }) => host)
   // A host that fails here must not keep the cluster from being restored.
-  return (await unlessFailing(session, databasesOn(session, hosts))) ?? []
+  return (await unlessFailing(session, readDatabasesOn(session, hosts))) ?? []
 }
 
 /**
- * Keeps the present data as decided, if the user agrees. `ask` gets the snapshot, which shows the keys that change.
- * Returns the copy that the end of the restore downloads.
+ * Saves the data of the cluster that a restore replaces, so that the restore can be undone. `present.how` says in which
+ * way. `ask` confirms the restore, and gets the snapshot to show which keys change. Returns the database to download
+ * after the restore, if any.
  */
 export async function keepPresent(
   situation: Situation,
-  { present, source }: Decision,
+  { present, source }: RestoreDecision,
   ask: (snapshot: string | undefined) => Promise<void>,
 ): Promise<Copy | undefined> {
   const { session, observed } = situation
@@ -49,7 +54,8 @@ export async function keepPresent(
       return copy && { ...copy, snapshot }
     }
     case 'backup on the hosts': {
-      // A new backup could push out the one that the data comes from, or take its place in a repeated `--latest`.
+      // If the restored data comes from a backup, save a plain snapshot instead of a new backup. That could push out
+      // the source, or take its place in a repeated `--latest`.
       const before = { of: session, ...(source.kind !== 'file' && { hasNoBackups: true as const }) }
       emit({ type: 'note', message: undoOnHostsText(await backUpOnHosts(before, observed)) })
       return undefined
@@ -64,6 +70,7 @@ export async function keepPresent(
   }
 }
 
+/** Plans the download of the first of these databases. The others may turn out to be newer. */
 export function plannedCopy(session: Session, [of, ...others]: readonly HostFile[]): Copy | undefined {
   return of && { of, others, to: newPath(session) }
 }

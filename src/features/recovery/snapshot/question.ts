@@ -5,22 +5,26 @@ import { LiveSum, keyChanges } from '#etcd/snapshot/live-sum.ts'
 import { snapshotStatus, servedRevision } from '#etcd/snapshot/snapshot-status.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import { warnOfV2Keys, v2Sentence, v2KeysOf } from '#observe/data/v2-keys.ts'
-import { sidesOf } from '#observe/sides.ts'
+import { partitionsOf } from '#observe/partitions.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
-import { authProblems } from '#preflight/etcd-auth.ts'
+import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Situation } from '../restore/situation.ts'
-import type { Decision } from './decide.ts'
+import type { RestoreDecision } from './decide.ts'
 import { lossLines, type Loss } from './loss.ts'
 
-/** Prints what the restore will lose, and asks. `saved`: a snapshot of the present data. */
-export async function askToReplace(situation: Situation, decision: Decision, saved: string | undefined): Promise<void> {
+/** Prints what replacing the cluster will lose, and asks. `saved` is the path of a snapshot of the present data. */
+export async function askToReplace(
+  situation: Situation,
+  decision: RestoreDecision,
+  saved: string | undefined,
+): Promise<void> {
   const { session, observed } = situation
   const { cluster, ask, emit } = session
   const { source, present } = decision
   if (present.how === 'cannot be saved') {
-    const { message = 'no member answers', next = [] } = authProblems(cluster, observed)[0]?.error ?? {}
+    const { message = 'no member answers', next = [] } = etcdAuthProblems(cluster, observed)[0]?.error ?? {}
     emit({
       type: 'warning',
       code: 'no-snapshot',
@@ -41,18 +45,18 @@ export async function askToReplace(situation: Situation, decision: Decision, sav
     now: new Date(),
     ...(saved !== undefined && (await compare(saved, decision))),
   })
-  const compares = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
-  emit({ type: 'warning', message, next: [...details, ...(present.how === 'later download' ? [compares] : [])] })
+  const howToCompare = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
+  emit({ type: 'warning', message, next: [...details, ...(present.how === 'later download' ? [howToCompare] : [])] })
   warnOfV2Keys(session, observed)
   if (!(await ask.typed(questionOf(situation, decision), cluster.name, '--yes'))) throw notConfirmed()
 }
 
-function questionOf({ session: { cluster }, observed, gone }: Situation, { source }: Decision): string {
+function questionOf({ session: { cluster }, observed, gone }: Situation, { source }: RestoreDecision): string {
   const v2 = v2Sentence(v2KeysOf(observed))
   return [
     `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,
     'The writes described above are lost.',
-    ...sidesOf(observed)
+    ...partitionsOf(observed)
       .slice(1)
       .map(({ hosts }) => `So are the writes that only ${hosts.join(', ')} took as a separate cluster.`),
     'The old data is renamed, not deleted.',
@@ -61,13 +65,17 @@ function questionOf({ session: { cluster }, observed, gone }: Situation, { sourc
   ].join(' ')
 }
 
-async function compare(saved: string, { source, locks }: Decision): Promise<Partial<Loss>> {
+/**
+ * Compares the keys of the present snapshot with the restored ones. That is not possible for data that stays on a host.
+ */
+async function compare(saved: string, { source, locks }: RestoreDecision): Promise<Partial<Loss>> {
   if ('onHost' in source.snapshot) return {}
   const present = new LiveSum()
   const restored = new LiveSum()
   try {
     const status = await snapshotStatus(saved, { onRevision: present.add })
     await snapshotStatus(source.snapshot.file, { skipHashCheck: true, onRevision: restored.add })
+    // The restore leaves out these keys with a short lease.
     restored.remove(locks.leftOut)
     return {
       present: { revision: servedRevision(status), keys: status.totalKeys },

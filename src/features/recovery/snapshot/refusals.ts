@@ -12,79 +12,112 @@ import { checkHostIsFree } from '#preflight/foreign-host.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import type { Session } from '#session/session.ts'
 import type { Planning } from '../plan.ts'
-import { checkGone } from '../restore/gone.ts'
+import { checkDeadHosts } from '../restore/dead-hosts.ts'
 import { checkOldMembers } from '../restore/old-cluster.ts'
 import { checkSameCa } from '../restore/older-pki.ts'
-import { startOver } from '../restore/recorded.ts'
+import { startOverAdvice } from '../restore/recorded.ts'
 import { checkSameMembers, type Situation } from '../restore/situation.ts'
 
-/** Reasons not to use these hosts, whatever the snapshot is. `same` and `replacing` are commands to suggest. */
+/**
+ * Finds the reasons not to restore onto these hosts, whatever the snapshot is. `goneHosts` are those that `--gone`
+ * declares dead. The commands are for advice: this one again, and this one with `--replace`.
+ */
 export async function checkHosts(
   situation: Planning,
-  named: readonly string[],
-  { same, replacing }: { same: string; replacing: string },
+  goneHosts: readonly string[],
+  { same: sameCommand, replacing: replaceCommand }: { same: string; replacing: string },
 ): Promise<Problem[]> {
-  const { whole, session, observed, store, clusterId, present, settled, hasEnded } = situation
+  // `session` has only the hosts of the new cluster, and `fullSession` all of the inventory. `settled` is the record of
+  // an interrupted run whose data is final, and `hasEnded` means that no old cluster is left.
+  const {
+    fullSession,
+    session,
+    observed,
+    store,
+    clusterId: replacedClusterId,
+    present: existingClusterId,
+    settled: settledRecord,
+    hasEnded,
+  } = situation
   const { cluster } = session
-  const all = situation.found.observed
-  const isNew = settled === undefined
+  const observedOnAllHosts = situation.beforeRestore.observed
+  const isNew = settledRecord === undefined
   const problems = await firstProblems([
-    () => (isNew && clusterId === undefined ? checkHostsAreFree(cluster, observed) : []),
-    () => (isNew && clusterId === undefined ? checkNoCluster(cluster, observed, present !== undefined, replacing) : []),
-    () => (settled !== undefined && hasEnded ? checkSameMembers(whole, settled, startOver('FILE')) : []),
+    () => (isNew && replacedClusterId === undefined ? checkHostsAreFree(cluster, observed) : []),
     () =>
-      clusterId === undefined || cluster.nodes.length === 0 ? checkReached(whole, all, situation, named, same) : [],
-    () => (isNew && clusterId !== undefined ? checkOldMembers(cluster, observed, clusterId) : []),
-    () => checkGone(situation, named),
+      isNew && replacedClusterId === undefined
+        ? checkNoCluster(cluster, observed, existingClusterId !== undefined, replaceCommand)
+        : [],
+    () =>
+      settledRecord !== undefined && hasEnded
+        ? checkSameMembers(fullSession, settledRecord, startOverAdvice('FILE'))
+        : [],
+    () =>
+      replacedClusterId === undefined || cluster.nodes.length === 0
+        ? checkReached(fullSession, observedOnAllHosts, situation, goneHosts, sameCommand)
+        : [],
+    () => (isNew && replacedClusterId !== undefined ? checkOldMembers(cluster, observed, replacedClusterId) : []),
+    () => checkDeadHosts(situation, goneHosts),
   ])
-  return problems.length === 0 && isNew && clusterId !== undefined ? checkSameCa(cluster, observed, store) : problems
+  return problems.length === 0 && isNew && replacedClusterId !== undefined
+    ? checkSameCa(cluster, observed, store)
+    : problems
 }
 
 /**
- * Leaves out an unreachable host only if `--gone` names it. Without an old cluster, the cause is more often a wrong
- * address than a dead member.
+ * Refuses unreachable hosts, unless `--gone` names them and another host is left. It does not assume that they are
+ * dead: if no old cluster is replaced, the cause is more often a wrong address.
  */
 function checkReached(
   { cluster }: Session,
-  all: ObservedState,
+  observedOnAllHosts: ObservedState,
   { session, missing }: Situation,
-  named: readonly string[],
+  goneHosts: readonly string[],
   command: string,
 ): Problem[] {
   const hasOthers = session.cluster.nodes.length > 0
   return missing
-    .filter(({ name }) => !(hasOthers && named.includes(name)))
+    .filter(({ name }) => !(hasOthers && goneHosts.includes(name)))
     .flatMap((node) => {
-      const way = hasOthers
+      const advice = hasOthers
         ? `if this host is dead or switched off, restore without it: ${command}`
         : 'if all hosts are lost, enter new ones in the inventory'
-      return unreachableProblems(node, all, { forming: true, also: mayBeLost(cluster, node.name, all) ? [way] : [] })
+      return unreachableProblems(node, observedOnAllHosts, {
+        forming: true,
+        also: mayBeLost(cluster, node.name, observedOnAllHosts) ? [advice] : [],
+      })
     })
 }
 
-/** Finds hosts with an etcd not managed by etcd-deploy. The next check suggests `down`, which would not remove it. */
+/**
+ * Finds hosts with an etcd that etcd-deploy does not manage. Must run before `checkNoCluster`, whose advice to run
+ * `down` would not remove that etcd.
+ */
 function checkHostsAreFree(cluster: Cluster, observed: ObservedState): Problem[] {
   return cluster.nodes.flatMap((node) => checkHostIsFree(cluster, node, observed))
 }
 
-/** Refuses hosts with a member. If `pki/` knows their cluster (`formed`), the command `replacing` can replace it. */
+/**
+ * Refuses hosts with a member. If `pki/` knows their cluster (`isRecorded`), the command `replacing` can replace it.
+ */
 export function checkNoCluster(
   cluster: Cluster,
   observed: ObservedState,
-  formed: boolean,
+  isRecorded: boolean,
   replacing: string,
 ): Problem[] {
-  const held = hostsWithMember(cluster, observed)
-  if (!formed && held.length === 0) return []
+  const occupiedHosts = hostsWithMember(cluster, observed)
+  if (!isRecorded && occupiedHosts.length === 0) return []
   return refusal({
     code: 'cluster-exists',
-    message: formed
+    message: isRecorded
       ? 'a cluster already exists, and only --replace ends it'
       : 'a cluster already exists, but pki/ does not record it',
     tried: 'look for members, their data and a record in pki/',
-    answered: held.length === 0 ? 'pki/ records that the cluster was created' : `found on ${held.join(', ')}`,
+    answered:
+      occupiedHosts.length === 0 ? 'pki/ records that the cluster was created' : `found on ${occupiedHosts.join(', ')}`,
     next: [
-      ...(formed
+      ...(isRecorded
         ? [`to replace it, after all checks and a question: ${replacing}`]
         : ['if you have a copy of pki/, also an old one, put it beside the inventory, and add --replace']),
       `or remove it with ${suggest`down`} (its data is renamed, not deleted), then run the same command again`,
@@ -93,17 +126,18 @@ export function checkNoCluster(
 }
 
 /**
- * Refuses if the hosts still have members. Off-site copies name the real hosts, so a drill or a repeated command would
- * otherwise replace a live cluster with older data.
+ * For a restore that is meant only for a lost cluster: refuses if the hosts still have members. The inventory in an
+ * off-site backup names the real hosts, so a drill or a repeated command would otherwise replace a live cluster with
+ * older data.
  */
 export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing: string): Problem[] {
-  const held = hostsWithMember(cluster, observed)
-  if (held.length === 0) return []
+  const occupiedHosts = hostsWithMember(cluster, observed)
+  if (occupiedHosts.length === 0) return []
   return refusal({
     code: 'cluster-exists',
     message: 'the cluster is not lost, so it was not restored',
     tried: 'look for members and their data',
-    answered: `found on ${held.join(', ')}`,
+    answered: `found on ${occupiedHosts.join(', ')}`,
     next: [
       `this directory is now a controller of it; to see what it needs: ${suggest`status`}`,
       `to replace its data with the backup all the same: ${replacing}`,
@@ -112,12 +146,16 @@ export function checkIsLost(cluster: Cluster, observed: ObservedState, replacing
 }
 
 function hostsWithMember(cluster: Cluster, observed: ObservedState): string[] {
-  return reachedHosts(observed).flatMap(([host, on]) =>
-    on.formed !== undefined || on.process !== undefined || hasMemberData(clusterOn(cluster, host), on) ? [host] : [],
+  return reachedHosts(observed).flatMap(([host, hostState]) =>
+    hostState.formed !== undefined ||
+    hostState.process !== undefined ||
+    hasMemberData(clusterOn(cluster, host), hostState)
+      ? [host]
+      : [],
   )
 }
 
-/** Members with different data cannot form a cluster. */
+/** Refuses to resume a restore with another snapshot, as members with different data cannot form a cluster. */
 export function checkSameSnapshot(
   { args, finish }: Pick<OperationRecord, 'args' | 'finish'>,
   { file, sha256 }: Pick<SnapshotStatus, 'file'> & Partial<Pick<SnapshotStatus, 'sha256'>>,
@@ -127,6 +165,6 @@ export function checkSameSnapshot(
   return refusal({
     message: `an unfinished restore uses another snapshot than ${file}, and members may already have its data`,
     tried: 'compare with the operation record',
-    next: [`resume it: ${finishCommand({ finish })}`, startOver(file)],
+    next: [`resume it: ${finishCommand({ finish })}`, startOverAdvice(file)],
   })
 }

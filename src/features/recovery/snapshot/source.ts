@@ -8,27 +8,27 @@ import { backupName, copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type
 import type { Session } from '#session/session.ts'
 import { type Data } from '../restore/data.ts'
 
-export interface Source<Snapshot extends Data = Data> {
+export interface RestoreSource<Snapshot extends Data = Data> {
   /** The argument that selects it: the name of a backup, or the path of a file, which may be packed. */
   from: string
-  /** `prepared`: a replay, or a copy of a backup. It is a file too, but the time of its data is known. */
+  /** `prepared` is a local file with data of a known time: a copied backup, or a backup with later writes replayed. */
   kind: 'file' | 'backup' | 'prepared'
   /** When the backup was saved, or the file was last written. */
   time?: string
-  /** Names the unpacked file. */
+  /** The data. Its path is that of the unpacked file. */
   snapshot: Snapshot
 }
 
 /** The argument of `snapshot restore` and `snapshot test`. Without `file` and `name`, the command picks a backup. */
-export interface Given {
-  file?: (session: Session) => Promise<Source<SnapshotToRestore>>
+export interface SourceArgument {
+  file?: (session: Session) => Promise<RestoreSource<SnapshotToRestore>>
   name?: string
-  /** Takes the place of the hosts. */
+  /** A local directory with copies of backups, which is searched instead of the hosts. */
   copies?: Copies
   moment?: Moment | undefined
 }
 
-export interface GivenOptions {
+export interface SourceOptions {
   latest?: true
   clusterId?: string
   skipHashCheck?: true
@@ -39,19 +39,21 @@ export interface GivenOptions {
 }
 
 /**
- * Refuses a small invalid file before `work` connects to the hosts. A large file is read later, in the session, which
- * can show the progress.
+ * Interprets the command's argument, `word`, as a directory of copies, a backup's name or a file, and passes the result
+ * to `work`. A small invalid file is refused before `work` connects to the hosts. A large file is read later, in the
+ * session, which can show the progress.
  */
-export async function withGiven<T>(
+export async function withSourceArgument<T>(
   word: string | undefined,
-  options: GivenOptions,
-  work: (given: Given) => Promise<T>,
+  options: SourceOptions,
+  work: (sourceArgs: SourceArgument) => Promise<T>,
 ): Promise<T> {
   const moment = momentOf(options)
   if (moment !== undefined && (options.latest === true || options.journal === false))
     throw usageError(`--at and --revision cannot be used with ${options.latest === true ? '--latest' : '--no-journal'}`)
   const copies = word === undefined ? undefined : copiesIn(resolve(word))
   if (copies !== undefined) return work({ copies, moment })
+  // Exactly one of the two must select the data: the argument, or an option (`--latest`, `--at`, `--revision`).
   if ((word === undefined) === (options.latest !== true && moment === undefined))
     throw usageError('name a snapshot or a backup, or add --latest for the newest backup')
   if (word === undefined) return work({ moment })

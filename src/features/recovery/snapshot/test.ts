@@ -13,7 +13,7 @@ import {
   isLarge,
   localData,
   pathOf,
-  proveJournal,
+  verifyJournal,
   testPath,
   type BackupJson,
 } from '#features/past/api.ts'
@@ -26,18 +26,21 @@ import { withSession, type Session } from '#session/session.ts'
 import { describeBackup } from '../on-hosts/judge-backup.ts'
 import { checkRestore } from '../restore/obstacles.ts'
 import { withUpload } from '../restore/test-file.ts'
-import { withGiven, type Given, type GivenOptions, type Source } from './source.ts'
+import { withSourceArgument, type SourceArgument, type SourceOptions, type RestoreSource } from './source.ts'
 
-export type SnapshotTestOptions = CommonOptions & GivenOptions
+export type SnapshotTestOptions = CommonOptions & SourceOptions
 
-/** Tests whether a snapshot can be restored, without touching the cluster. It makes the same checks as a restore. */
-export function snapshotTest(word: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
+/**
+ * Tests whether a snapshot file or a backup can be restored: makes the checks of a restore, and restores it into a
+ * throwaway etcd on a host. The cluster is not touched.
+ */
+export function snapshotTest(source: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
   return toExitCode(options, () =>
-    withGiven(word, options, ({ file, ...given }) =>
+    withSourceArgument(source, options, ({ file, ...sourceArgs }) =>
       withSession({ command: 'snapshot test' }, options, async (session) => {
         const observed = await observeHosts(session)
-        if (file === undefined) await testBackup(session, observed, given, options)
-        else await testGiven(session, await file(session))
+        if (file === undefined) await testBackup(session, observed, sourceArgs, options)
+        else await testLocalFile(session, await file(session))
         warnOfV2Keys(session, observed)
         return exitCode.done
       }),
@@ -45,37 +48,44 @@ export function snapshotTest(word: string | undefined, options: SnapshotTestOpti
   )
 }
 
-async function testGiven(
+async function testLocalFile(
   session: Session,
-  { from, snapshot }: Pick<Source<SnapshotToRestore>, 'from' | 'snapshot'>,
+  { from, snapshot }: Pick<RestoreSource<SnapshotToRestore>, 'from' | 'snapshot'>,
 ): Promise<void> {
   refuse(session, await checkRestore(session, { ...snapshot, file: from }, 'test'))
   session.emit({ type: 'note', message: await withUpload(session, snapshot, (tested) => testRestore(session, tested)) })
 }
 
+/**
+ * Tests a backup from the hosts, or from a local directory of `copies`. The journal is the saved log of the writes
+ * since a backup; `point.replay` is the part of it that leads to the requested `moment`, or to the newest state.
+ */
 async function testBackup(
   session: Session,
   observed: ObservedState,
-  { copies, moment, name: named }: Given,
-  { clusterId, journal = true }: GivenOptions,
+  { copies, moment, name: requestedName }: SourceArgument,
+  { clusterId, journal = true }: SourceOptions,
 ): Promise<void> {
+  // `formed` is a host's marker of the bootstrapped cluster.
   const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
-  const point = await chooseData(session, { copies, name: named, moment, clusterId, presentId, journal })
+  const point = await chooseData(session, { copies, name: requestedName, moment, clusterId, presentId, journal })
   const { backup } = point
   const { name, host, suspect } = backup
-  // Only this test is recorded as one of the backup.
+  // Test the backup itself on its host. Only this test marks the backup as tested.
   if (copies === undefined && (moment === undefined || point.replay === undefined))
     session.emit({ type: 'note', message: await (isLarge(backup) ? testOnHost : testWithCopy)(session, backup) })
+  // A backup from a local directory, or one with later writes replayed from the journal, is tested as a local file.
   if (copies !== undefined || point.replay !== undefined) {
     const file = testPath(session)
     try {
       const snapshot = await localData(session, point, file)
-      if (snapshot !== undefined) await testGiven(session, { from: name, snapshot })
+      if (snapshot !== undefined) await testLocalFile(session, { from: name, snapshot })
     } finally {
       rmSync(file, { force: true })
     }
   }
-  if (journal && (named === undefined || moment !== undefined)) await proveJournal(session, point)
+  // Check the journal too, unless the user has asked for just one named backup.
+  if (journal && (requestedName === undefined || moment !== undefined)) await verifyJournal(session, point)
   if (suspect !== null)
     throw new DeployError({
       host,
@@ -84,14 +94,16 @@ async function testBackup(
     })
 }
 
-/** The test compares the keys with the hash that the job has recorded. */
+/**
+ * For a large backup, which is not downloaded: its keys are compared with the hash that the backup job has recorded.
+ */
 async function testOnHost(session: Session, backup: BackupJson): Promise<string> {
   const data = await describeBackup(session, backup)
   refuse(session, await checkRestore(session, data, 'test'))
   return testRestore(session, data.onHost)
 }
 
-/** The controller reads the release, the authentication and the hash from a copy, which is deleted afterwards. */
+/** For a small backup: reads its release, its authentication and its hash from a temporary download. */
 async function testWithCopy(session: Session, backup: BackupJson): Promise<string> {
   const { name, host } = backup
   const local = join(session.state.snapshotFolder(), `${name}.test-${randomBytes(4).toString('hex')}.db`)

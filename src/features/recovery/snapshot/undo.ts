@@ -11,14 +11,16 @@ import { finishOnController } from '../restore/report.ts'
 import type { Situation } from '../restore/situation.ts'
 
 /**
- * Ends a restore with the command that undoes it. The old cluster has served between its snapshot and its stop, for
- * example while the question was open. If it took writes, the undo needs a renamed database instead of the snapshot.
- * Returns the problems of the gone hosts.
+ * Finishes a restore, and prints the command that undoes it. The old cluster has served between its snapshot and its
+ * stop, for example while the question was open. If it took writes then, the undo needs one of its renamed databases,
+ * which is downloaded. Returns the problems of the dead hosts.
  */
 export async function finishWithUndo(situation: Situation, recorded: Restoration, by: RestoredBy): Promise<Problem[]> {
   const { session } = situation
+  // The recorded plan for the undo: the old members' databases, a snapshot if one was saved, and the download's path.
   const copy = recorded.copy && onThisController(session, recorded.copy)
-  const { download, isNewest } = copy === undefined ? nothingToUndo : chooseUndo(copy, await revisionsOf(session, copy))
+  const { download, isNewest } =
+    copy === undefined ? nothingToUndo : chooseUndo(copy, await readRevisions(session, copy))
   const { saved, ofGone } = await finishOnController(situation, download, by)
   const file = saved ?? copy?.snapshot
   if (file !== undefined) reportUndo(session, file, { isComplete: isNewest && saved === download?.to })
@@ -61,6 +63,7 @@ interface Undo {
 
 const nothingToUndo: Undo = { download: undefined, isNewest: false }
 
+/** Chooses between the snapshot and the newest database of the old cluster, by revision. */
 export function chooseUndo(copy: Copy, { snapshot = 0, databases }: Revisions): Undo {
   const [newest] = databases.toSorted((a, b) => (b.revision ?? 0) - (a.revision ?? 0))
   const { file = copy.of, revision = 0 } = newest ?? {}
@@ -70,23 +73,30 @@ export function chooseUndo(copy: Copy, { snapshot = 0, databases }: Revisions): 
   }
 }
 
-async function revisionsOf(session: Session, { of, others = [], snapshot }: Copy): Promise<Revisions> {
-  const known = (reading: Promise<number | undefined>): Promise<number | undefined> =>
+async function readRevisions(session: Session, { of, others = [], snapshot }: Copy): Promise<Revisions> {
+  const unlessAborted = (reading: Promise<number | undefined>): Promise<number | undefined> =>
     unlessFailing(session, reading).catch((error: unknown) => {
-      // The advice after an interruption is to repeat the command, which would restore again.
+      // Swallow an interruption: its advice is to repeat the command, which would restore again.
       if (!session.signal.aborted) throw error
       return undefined
     })
-  const databases = [of, ...others].map(async (file) => ({ file, revision: await known(revisionOn(session, file)) }))
+  const databases = [of, ...others].map(async (file) => ({
+    file,
+    revision: await unlessAborted(readRenamedRevision(session, file)),
+  }))
   return {
     databases: await Promise.all(databases),
-    snapshot: snapshot === undefined ? undefined : await known(readPages(session, { file: snapshot }, storedRevision)),
+    snapshot:
+      snapshot === undefined ? undefined : await unlessAborted(readPages(session, { file: snapshot }, storedRevision)),
   }
 }
 
-async function revisionOn(session: Session, database: HostFile): Promise<number | undefined> {
+async function readRenamedRevision(session: Session, database: HostFile): Promise<number | undefined> {
   if (session.connections.get(database.host)?.kind !== 'connected') return undefined
-  const found = await findFile(session, database)
-  // A defragmentation frees the inode, which the database of the new cluster may get.
-  return found === undefined || found.path === database.path ? undefined : readPages(session, found, storedRevision)
+  const currentFile = await findFile(session, database)
+  // The file is found by its inode. At the old path it must be the new cluster's database, which can get that inode
+  // after a defragmentation has freed it.
+  return currentFile === undefined || currentFile.path === database.path
+    ? undefined
+    : readPages(session, currentFile, storedRevision)
 }

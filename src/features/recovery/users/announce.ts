@@ -13,61 +13,86 @@ import {
   withUnreadHashes,
   type RestoredUsers,
 } from '#features/auth/api.ts'
-import { databasesOn, type Place } from '#observe/data/host-file.ts'
+import { readDatabasesOn, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { reachedHosts } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Situation } from '../restore/situation.ts'
-import { endedDatabases, newestUsers, usersIn } from './read.ts'
+import { readArchivedDatabases, newestUsers, readUsersIn } from './read.ts'
 
 /**
- * Prints how the users of the new cluster will differ from those in its data, which without `place` is that of the
- * newest survivor. Returns what the record needs to find the present users after the end of their cluster.
+ * Old data may have users and passwords that were removed since. So a restore replaces the users and roles in the data
+ * with those of the present cluster, unless `--allow-old-auth` (`hasOldAuth`) is given. This prints the differences.
+ *
+ * `location` is the restored data; without it, the newest surviving member's data is restored. Returns what the
+ * operation record needs to find the present users after their cluster is shut down.
  */
 export async function announceUsers(
   situation: Situation,
   recorded: Restoration,
-  place: Place | undefined,
+  location: DatabaseLocation | undefined,
 ): Promise<Pick<Restoration, 'oldUsers'>> {
   const { session, observed, survivors, clusterId } = situation
   const { cluster, emit } = session
-  const earlier = recorded.oldUsers ?? (recorded.replaced && restorationOf(recorded.replaced).oldUsers)
-  const inPlace = await databasesOn(session, survivors)
-  const databases = inPlace.length > 0 ? inPlace : (earlier?.databases ?? [])
-  // The file of a busy member changes faster than it can be read.
+  // What an interrupted restore has recorded. It is needed if the members' databases have been renamed since.
+  const recordedEarlier = recorded.oldUsers ?? (recorded.replaced && restorationOf(recorded.replaced).oldUsers)
+  const liveDatabases = await readDatabasesOn(session, survivors)
+  const databases = liveDatabases.length > 0 ? liveDatabases : (recordedEarlier?.databases ?? [])
+  // Ask a member too, because the file of a busy member changes faster than it can be read.
   const member = memberForAuth(cluster, observed)
-  const served = member && (await unlessFailing(session, readAuthOn(session, member)))
-  if (served?.isOn === false && cluster.auth === undefined) return { oldUsers: { databases, wasOn: false } }
-  const stored = recorded.hasOldAuth === true ? undefined : await newestUsers(session, databases)
-  const isStale = stored === undefined || stored.isOn !== served?.isOn || stored.revision < (served.revision ?? 0)
-  const present = served !== undefined && isStale ? withUnreadHashes(served) : stored
-  const wantsUser = reachedHosts(observed).some(([, { etcd }]) => etcd?.wantsUser === true)
-  const data = place === undefined ? present : await usersIn(session, place)
-  const isUnknown = present === undefined && cluster.auth !== undefined && recorded.hasOldAuth !== true
-  const left = isUnknown ? (earlier?.ended ?? (await endedDatabases(session, observed))) : []
-  const ended = await unlessFailing(session, newestUsers(session, left))
-  // Authentication may have been turned on with etcdctl since the record in `pki/`.
-  const isOff = isUnknown && data?.isOn === false && ended?.isOn !== true && (await wasRecordedOff(session))
-  const wasOn = present?.isOn ?? (wantsUser || (earlier?.wasOn ?? (isOff ? false : undefined)))
-  const answer = { oldUsers: { databases, wasOn, ...(left.length > 0 && { ended: left }) } }
+  const fromMember = member && (await unlessFailing(session, readAuthOn(session, member)))
+  if (fromMember?.isOn === false && cluster.auth === undefined) return { oldUsers: { databases, wasOn: false } }
+  const fromFiles = recorded.hasOldAuth === true ? undefined : await newestUsers(session, databases)
+  // Prefer the database files, which alone have the password hashes, unless they lag behind the member's answer.
+  const areFilesStale =
+    fromFiles === undefined || fromFiles.isOn !== fromMember?.isOn || fromFiles.revision < (fromMember.revision ?? 0)
+  const presentUsers = fromMember !== undefined && areFilesStale ? withUnreadHashes(fromMember) : fromFiles
+  const demandsLogin = reachedHosts(observed).some(([, { etcd }]) => etcd?.wantsUser === true)
+  const usersInData = location === undefined ? presentUsers : await readUsersIn(session, location)
+  // Without present users, fall back on the databases that `down` has renamed.
+  const arePresentUsersUnknown =
+    presentUsers === undefined && cluster.auth !== undefined && recorded.hasOldAuth !== true
+  const archivedDatabases = arePresentUsersUnknown
+    ? (recordedEarlier?.ended ?? (await readArchivedDatabases(session, observed)))
+    : []
+  const archivedUsers = await unlessFailing(session, newestUsers(session, archivedDatabases))
+  // Trust the note in `pki/` that authentication was off only if no data contradicts it: etcdctl may have turned it on.
+  const isKnownOff =
+    arePresentUsersUnknown &&
+    usersInData?.isOn === false &&
+    archivedUsers?.isOn !== true &&
+    (await wasRecordedOff(session))
+  // Whether the present cluster has authentication on. Undefined if nothing tells.
+  const wasOn = presentUsers?.isOn ?? (demandsLogin || (recordedEarlier?.wasOn ?? (isKnownOff ? false : undefined)))
+  const forRecord = {
+    oldUsers: { databases, wasOn, ...(archivedDatabases.length > 0 && { ended: archivedDatabases }) },
+  }
   if (recorded.hasOldAuth === true) {
-    const open = data?.isOn === false ? '; authentication is off, so every client may read and change all keys' : ''
-    emit({ type: 'warning', code: 'old-auth', message: `the users, roles and passwords of the data come back${open}` })
-    return answer
+    const openNote =
+      usersInData?.isOn === false ? '; authentication is off, so every client may read and change all keys' : ''
+    emit({
+      type: 'warning',
+      code: 'old-auth',
+      message: `the users, roles and passwords of the data come back${openNote}`,
+    })
+    return forRecord
   }
   if (wasOn === true && !logsInByCertificate(cluster) && !needsPassword(cluster))
-    throw wouldOpen('authentication is on, but the inventory has no login for root', 'set auth.root.password')
-  if (data === undefined) {
-    if (place !== undefined) refuseUnreadable(session, wasOn)
-    return answer
+    throw wouldDisableAuthError(
+      'authentication is on, but the inventory has no login for root',
+      'set auth.root.password',
+    )
+  if (usersInData === undefined) {
+    if (location !== undefined) refuseUnreadableUsers(session, wasOn)
+    return forRecord
   }
   const restored = await restoredUsers(
     session,
-    { data, present: newer(recorded, data, present), wasOn, ended },
+    { data: usersInData, present: newestKnownUsers(recorded, usersInData, presentUsers), wasOn, ended: archivedUsers },
     clusterId,
   )
-  if (isUnknown && !restored.users.isOn)
+  if (arePresentUsersUnknown && !restored.users.isOn)
     emit({
       type: 'warning',
       code: 'auth-off',
@@ -76,16 +101,23 @@ export async function announceUsers(
     })
   warnOfUsers(session, restored)
   refuse(session, await passwordProblems(restored))
-  return answer
+  return forRecord
 }
 
-/** `recover` prefers a backup to the survivors if they lag behind it, and then so may their users. */
-export function newer({ from }: Restoration, data: AuthStore, present: AuthStore | undefined): AuthStore | undefined {
+/**
+ * Returns the users that count as the present ones. Without `--from`, `recover` takes a backup if the surviving members
+ * lag behind it. Their users may lag too, so then the higher auth revision wins.
+ */
+export function newestKnownUsers(
+  { from }: Restoration,
+  data: AuthStore,
+  present: AuthStore | undefined,
+): AuthStore | undefined {
   if (from !== undefined || present === undefined || present.revision === 0) return present
   return data.revision > present.revision ? { ...data, isOn: data.isOn || present.isOn } : present
 }
 
-/** Prints nothing that this run has printed already. */
+/** Warns of how the final `users` differ from those in the data and from the present ones, but not twice in a run. */
 export function warnOfUsers({ emit, answered }: Session, { data, present, users }: RestoredUsers): void {
   const changes = changeLines(data, users)
   if (answered.announcedUsers === changes.join()) return
@@ -103,13 +135,13 @@ export function warnOfUsers({ emit, answered }: Session, { data, present, users 
     emit({ type: 'warning', code: 'users-differ', message: `compared with the present cluster, ${edits.join('; ')}` })
 }
 
-export function refuseUnreadable({ cluster }: Session, wasOn: boolean | undefined): void {
+export function refuseUnreadableUsers({ cluster }: Session, wasOn: boolean | undefined): void {
   if (wasOn ?? cluster.auth !== undefined)
-    throw wouldOpen('the users in the data cannot be read, so they cannot be replaced', 'use other data')
+    throw wouldDisableAuthError('the users in the data cannot be read, so they cannot be replaced', 'use other data')
 }
 
-function wouldOpen(message: string, way: string): DeployError {
-  return refusedError({ code: 'restore-would-open', message, next: [way, withOption] })
+function wouldDisableAuthError(message: string, advice: string): DeployError {
+  return refusedError({ code: 'restore-would-open', message, next: [advice, withOption] })
 }
 
 const withOption = 'for the users, passwords and authentication of the data instead, add --allow-old-auth'

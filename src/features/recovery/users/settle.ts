@@ -1,3 +1,5 @@
+// A snapshot may have outdated users and passwords. So a restore writes other ones into its data: those of the old
+// cluster that it replaces, or else those of the inventory. `recorded` is the record of that restore.
 import { isDeepStrictEqual } from 'node:util'
 
 import { DeployError } from '#base/errors.ts'
@@ -7,7 +9,7 @@ import { authPatch, readAuthStore, type AuthStore } from '#etcd/snapshot/auth-st
 import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import {
   changeLines,
-  keepPasswords,
+  storeRestoredPasswords,
   memberForAuth,
   noteRestoredAuth,
   passwordProblems,
@@ -16,85 +18,112 @@ import {
   wasRecordedOff,
   type RestoredUsers,
 } from '#features/auth/api.ts'
-import { databasesOn, readPages, type Place } from '#observe/data/host-file.ts'
+import { readDatabasesOn, readPages, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { namesOf } from '../restore/members.ts'
 import type { Restoration } from '../restore/recorded.ts'
-import { newer, refuseUnreadable, warnOfUsers } from './announce.ts'
-import { newestUsers, usersIn } from './read.ts'
+import { newestKnownUsers, refuseUnreadableUsers, warnOfUsers } from './announce.ts'
+import { newestUsers, readUsersIn } from './read.ts'
 
-/** The users of the new cluster, and those of the old one from which they follow. */
+/**
+ * The users and roles that a restore writes into the new cluster. `last` has those of the old cluster, from which they
+ * were derived.
+ */
 export type DecidedUsers = RestoredUsers & { last: AuthStore | undefined }
 
-/** Decides while the old cluster may still serve. Returns undefined if its users cannot be read before its end. */
+/**
+ * Decides the users while the old cluster may still serve. Returns undefined if the restored data keeps its own users,
+ * or if the old cluster's cannot be read before its shutdown.
+ */
 export async function decideUsersAhead(
   session: Session,
   recorded: Restoration,
-  source: () => Promise<Place>,
+  source: () => Promise<DatabaseLocation>,
 ): Promise<DecidedUsers | undefined> {
   if (keepsUsers(session, recorded)) return undefined
-  const last = await unlessFailing(session, newestUsers(session, recorded.oldUsers?.databases ?? []))
-  return last && decide(session, recorded, await usersIn(session, await source()), last)
+  const oldClusterUsers = await unlessFailing(session, newestUsers(session, recorded.oldUsers?.databases ?? []))
+  return oldClusterUsers && decide(session, recorded, await readUsersIn(session, await source()), oldClusterUsers)
 }
 
 /**
- * Decides after the end of the old cluster, and stores the passwords. Returns `ahead` if no user has changed since, and
- * undefined if the data keeps its users.
+ * Makes the final decision, after the shutdown of the old cluster, and stores the passwords. Returns `earlierDecision`
+ * if no user has changed since, and undefined if the restored data keeps its own users.
  */
 export async function settleUsers(
   session: Session,
   recorded: Restoration,
-  source: () => Promise<Place>,
-  ahead: DecidedUsers | undefined,
+  source: () => Promise<DatabaseLocation>,
+  earlierDecision: DecidedUsers | undefined,
 ): Promise<DecidedUsers | undefined> {
-  // The data may have authentication on, and the next restore must not leave it off.
+  // With `--allow-old-auth`, the data may turn authentication on. So `pki/` must no longer say that it is off, or the
+  // next restore could leave it off.
   if (recorded.hasOldAuth === true && (await wasRecordedOff(session))) await noteRestoredAuth(session, true)
   if (keepsUsers(session, recorded)) return undefined
-  const last = await newestUsers(session, recorded.oldUsers?.databases ?? [])
+  const oldClusterUsers = await newestUsers(session, recorded.oldUsers?.databases ?? [])
   const decided =
-    ahead !== undefined && isDeepStrictEqual(last, ahead.last)
-      ? ahead
-      : await decide(session, recorded, ahead?.data ?? (await usersIn(session, await source())), last)
+    earlierDecision !== undefined && isDeepStrictEqual(oldClusterUsers, earlierDecision.last)
+      ? earlierDecision
+      : await decide(
+          session,
+          recorded,
+          earlierDecision?.data ?? (await readUsersIn(session, await source())),
+          oldClusterUsers,
+        )
   if (decided === undefined) return undefined
   warnOfUsers(session, decided)
-  await keepPasswords(session, decided)
+  await storeRestoredPasswords(session, decided)
   return decided
 }
 
-/** For a snapshot that every member gets. `decided` is absent if an earlier run has decided the users. */
+/**
+ * Returns the `users` to write into a snapshot that every member gets. `decided` is absent if an earlier run has
+ * decided them. Nothing is written if all members are restored already, or if the data is `rescued` from an interrupted
+ * attempt at the new cluster.
+ */
 export async function usersForAll(
   session: Session,
   recorded: Restoration,
-  snapshot: Place,
-  ahead: DecidedUsers | undefined,
+  snapshot: DatabaseLocation,
+  earlierDecision: DecidedUsers | undefined,
 ): Promise<{ decided?: DecidedUsers | undefined; users?: AuthStore | undefined }> {
   const names = namesOf(session.cluster.nodes)
-  const placed = await databasesOn(session, names)
-  if (recorded.rescued !== undefined || placed.length === names.length) return {}
-  if (placed.length === 0) {
-    const decided = await settleUsers(session, recorded, () => Promise.resolve(snapshot), ahead)
+  const restoredDatabases = await readDatabasesOn(session, names)
+  if (recorded.rescued !== undefined || restoredDatabases.length === names.length) return {}
+  if (restoredDatabases.length === 0) {
+    const decided = await settleUsers(session, recorded, () => Promise.resolve(snapshot), earlierDecision)
     return { decided, users: decided?.users }
   }
-  // etcd does not notice if its members start with different users, and this run may have other passwords at hand.
-  const [data, users] = await Promise.all([usersIn(session, snapshot), newestUsers(session, placed)])
-  if (data === undefined || users !== undefined) return { users: data && users }
+  // An interrupted run has restored some members, so copy the users from them. Deciding again could give other
+  // passwords, and etcd does not notice if its members start with different users.
+  const [snapshotUsers, usersOnMembers] = await Promise.all([
+    readUsersIn(session, snapshot),
+    newestUsers(session, restoredDatabases),
+  ])
+  if (snapshotUsers === undefined || usersOnMembers !== undefined) return { users: snapshotUsers && usersOnMembers }
   throw new DeployError({
-    host: placed.map(({ host }) => host).join(', '),
+    host: restoredDatabases.map(({ host }) => host).join(', '),
     message: 'the users in the restored data could not be read, but the other members need the same',
     next: 'stop the clients that write, then run the same command again',
   })
 }
 
 /** Returns undefined if the database has these users already. */
-export function usersPatch(session: Session, place: Place, users: AuthStore): Promise<DatabasePatch | undefined> {
-  return readPages(session, place, (read, sizeBytes) =>
+export function usersPatch(
+  session: Session,
+  location: DatabaseLocation,
+  users: AuthStore,
+): Promise<DatabasePatch | undefined> {
+  return readPages(session, location, (read, sizeBytes) =>
     changeLines(readAuthStore(read, sizeBytes), users).length === 0 ? undefined : authPatch(read, sizeBytes, users),
   )
 }
 
-/** What is left to do once the cluster serves. Without `restored`, reads what an earlier run has decided. */
+/**
+ * Checks the authentication and the passwords once the new cluster serves. Without `restored`, reads what an earlier
+ * run has decided.
+ */
 export async function userProblems(
   session: Session,
   recorded: Restoration,
@@ -106,22 +135,28 @@ export async function userProblems(
   if (recorded.hasOldAuth === true) return []
   if (!mustBeOn) return restored === undefined ? [] : lostPasswords(restored)
   const member = memberForAuth(cluster, observed)
-  const found = member && (await unlessFailing(session, readAuthOn(session, member)))
-  if (found?.isOn === false)
+  const servedAuth = member && (await unlessFailing(session, readAuthOn(session, member)))
+  if (servedAuth?.isOn === false)
     return warning('auth-off', 'authentication is off in the restored cluster', `turn it on: ${suggest`auth enable`}`)
-  if (found !== undefined && cluster.auth === undefined) return []
-  const decided = found && (restored ?? (await unlessFailing(session, decidedEarlier(session, recorded))))
+  if (servedAuth !== undefined && cluster.auth === undefined) return []
+  const decided = servedAuth && (restored ?? (await unlessFailing(session, decidedEarlier(session, recorded))))
   if (decided !== undefined) return passwordProblems(decided)
   return warning('auth-not-read', 'the restored users were not checked', `check them: ${suggest`up`}`)
 }
 
-/** Without authentication no client is locked out yet, but `auth enable` cannot bring these passwords back. */
+/**
+ * Reports the users who had a password in the data, and have none now (an empty hash). Without authentication no client
+ * is locked out yet, but `auth enable` cannot bring these passwords back.
+ */
 async function lostPasswords(restored: RestoredUsers): Promise<Problem[]> {
   const { passwords, data, users } = restored
   const lost = [...passwords].filter(([name]) => data.users.get(name)?.hash && users.users.get(name)?.hash === '')
   return passwordProblems({ ...restored, passwords: new Map(lost) })
 }
 
+/**
+ * The data keeps its users with `--allow-old-auth`, or if neither the old cluster nor the inventory has authentication.
+ */
 function keepsUsers({ cluster }: Session, { hasOldAuth, oldUsers }: Restoration): boolean {
   return hasOldAuth === true || (oldUsers?.wasOn === false && cluster.auth === undefined)
 }
@@ -129,28 +164,44 @@ function keepsUsers({ cluster }: Session, { hasOldAuth, oldUsers }: Restoration)
 async function decide(
   session: Session,
   recorded: Restoration,
-  data: AuthStore | undefined,
-  last: AuthStore | undefined,
+  usersInData: AuthStore | undefined,
+  oldClusterUsers: AuthStore | undefined,
 ): Promise<DecidedUsers | undefined> {
-  const { ended: left = [], wasOn } = recorded.oldUsers ?? {}
-  if (data === undefined) {
-    refuseUnreadable(session, wasOn)
+  const { ended: archivedDatabases = [], wasOn } = recorded.oldUsers ?? {}
+  if (usersInData === undefined) {
+    refuseUnreadableUsers(session, wasOn)
     return undefined
   }
-  // The host with the newest database may have died since the question.
-  const present = wasOn === true && last?.isOn === false ? undefined : newer(recorded, data, last)
-  const ended = await unlessFailing(session, newestUsers(session, left))
-  return { ...(await restoredUsers(session, { data, present, wasOn, ended }, recorded.clusterId)), last }
+  // Ignore the old cluster's users if they have authentication off, although it was on. They then come from an outdated
+  // database: the host with the newest one may have died since the restore began.
+  const newestOldUsers =
+    wasOn === true && oldClusterUsers?.isOn === false
+      ? undefined
+      : newestKnownUsers(recorded, usersInData, oldClusterUsers)
+  const archivedUsers = await unlessFailing(session, newestUsers(session, archivedDatabases))
+  return {
+    ...(await restoredUsers(
+      session,
+      { data: usersInData, present: newestOldUsers, wasOn, ended: archivedUsers },
+      recorded.clusterId,
+    )),
+    last: oldClusterUsers,
+  }
 }
 
+/** Reconstructs the decision of an interrupted run from the users in the new cluster's databases. */
 async function decidedEarlier(session: Session, recorded: Restoration): Promise<RestoredUsers | undefined> {
-  const users = await newestUsers(session, await databasesOn(session, namesOf(session.cluster.nodes)))
-  if (users === undefined) return undefined
+  const newClusterUsers = await newestUsers(session, await readDatabasesOn(session, namesOf(session.cluster.nodes)))
+  if (newClusterUsers === undefined) return undefined
   const { onHost, source, oldUsers } = recorded
-  const local = source?.file === undefined ? undefined : await usersIn(session, { file: source.file })
-  const data = local ?? (await newestUsers(session, onHost ? [onHost] : [])) ?? users
-  const present = await newestUsers(session, oldUsers?.databases ?? [])
-  return { ...(await restoredUsers(session, { data: users, present: users, wasOn: true }, undefined)), data, present }
+  const usersInLocalFile = source?.file === undefined ? undefined : await readUsersIn(session, { file: source.file })
+  const usersInData = usersInLocalFile ?? (await newestUsers(session, onHost ? [onHost] : [])) ?? newClusterUsers
+  const oldClusterUsers = await newestUsers(session, oldUsers?.databases ?? [])
+  return {
+    ...(await restoredUsers(session, { data: newClusterUsers, present: newClusterUsers, wasOn: true }, undefined)),
+    data: usersInData,
+    present: oldClusterUsers,
+  }
 }
 
 function warning(code: string, message: string, next: string): Problem[] {

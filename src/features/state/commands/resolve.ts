@@ -7,10 +7,10 @@ import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { countText } from '#ui/units.ts'
 import { newestRevision } from '../files.ts'
-import type { Opened } from '../format/stored.ts'
-import { isSameCluster } from '../history.ts'
+import type { OpenedState } from '../format/stored.ts'
+import { isOfSameCluster } from '../history.ts'
 import { writtenInventory } from '../inventory.ts'
-import { appliedNow, reportFetched, type Parts } from '../run/parts.ts'
+import { markAppliedNow, reportFetched, type SharedStateParts } from '../run/parts.ts'
 import { outdatedOf } from '../standing/compare.ts'
 import { confirmUndoing } from '../standing/report.ts'
 import { fitWithMembers, type CheckFit } from '../sync/fit.ts'
@@ -19,6 +19,10 @@ import { mergeBranches, type Merged } from '../sync/merge.ts'
 import { withRevocations } from '../sync/revocations.ts'
 import { withStateLocked, withStateSession } from './session.ts'
 
+/**
+ * Ends a fork of the shared state (the encrypted copy of `pki/` and the inventory on the hosts). A fork arises when two
+ * machines store changes without seeing each other's. The user chooses which of these branches to keep.
+ */
 export function stateResolve(options: CommonOptions & { keep: string }): Promise<ExitCode> {
   return withStateSession('state resolve', options, async (session, parts) => {
     const isResolved = await withStateLocked(session, parts, (hosts) =>
@@ -35,94 +39,113 @@ export function stateResolve(options: CommonOptions & { keep: string }): Promise
   })
 }
 
+/** Messages show this many characters of a state's ID. */
+const shortIdLength = 8
+
 /**
- * Stores a state that replaces all branches. Returns false if there is only one branch and no host has a state with
- * another passphrase.
+ * Stores on `hosts` a state that replaces all branches: the one named `keep`, with the certificates and revocations of
+ * the others. It also replaces states whose passphrase is lost. `checkFit` compares a `pki/` with the running members.
+ * Returns false if there is nothing to resolve.
  */
 export async function resolveFork(
   session: Pick<Session, 'cluster' | 'state' | 'ask' | 'emit' | 'changed'>,
-  parts: Omit<Parts, 'shelves'>,
+  parts: Omit<SharedStateParts, 'shelves'>,
   hosts: readonly string[],
   keep: string,
   checkFit: CheckFit,
 ): Promise<boolean> {
   const { cluster, ask, emit } = session
   const { local, replica } = parts
-  const { opened, locked } = await replica.survey()
+  // `replica` keeps this machine's copy in step with the hosts. Their states may be new to it, or unreadable because
+  // they have another passphrase. `base` is the state that this machine has fetched or stored last.
+  const { opened: newStates, locked: unreadableHosts } = await replica.survey()
   const base = await openBase(parts)
+  // The branch `local` is the `pki/` of this machine. If that has lost files, use those of `base` instead. Skip
+  // branches without a `pki/`, which have no revision.
   const branches = replica
-    .branches(opened)
+    .branches(newStates)
     .map((each) => (each.name === 'local' && base && replica.lacksFiles() ? { ...each, files: base.files } : each))
     .filter(({ files }) => newestRevision(files.keys()) > 0)
-  const key = (opened[0] ?? base)?.key
-  const isLost = key === undefined && replica.base !== undefined
-  if (branches.length <= 1 && locked.length === 0 && !isLost) return false
-  const kept = branches.find(({ name, state }) => name === keep || (keep.length >= 8 && state?.id.startsWith(keep)))
-  if (kept === undefined)
+  // Undefined if the user's passphrase opens no state at all. That passphrase then becomes the new one.
+  const stateKey = (newStates[0] ?? base)?.key
+  const isPassphraseLost = stateKey === undefined && replica.base !== undefined
+  if (branches.length <= 1 && unreadableHosts.length === 0 && !isPassphraseLost) return false
+  const keptBranch = branches.find(
+    ({ name, state }) => name === keep || (keep.length >= shortIdLength && state?.id.startsWith(keep)),
+  )
+  if (keptBranch === undefined)
     throw usageError(
       `--keep ${keep}: there is no such branch`,
       branches.length === 0
         ? 'this controller has no pki/'
         : `choose one of: ${branches.map(({ name }) => name).join(', ')}`,
     )
-  const others = branches.filter((each) => each !== kept)
-  const keeping = async (branch: Branch): Promise<Merged & { misfits: Problem[] }> => {
-    const all = mergeBranches(
+  const otherBranches = branches.filter((each) => each !== keptBranch)
+  // `misfits` are the signs on the hosts that the merged `pki/` is older than the one that the members run with.
+  const mergeInto = async (branch: Branch): Promise<Merged & { misfits: Problem[] }> => {
+    const combined = mergeBranches(
       branch.files,
       branches.filter((each) => each !== branch).map(({ files }) => files),
     )
-    return { ...all, ...(await withRevocations(session, all, local.folder, checkFit)) }
+    return { ...combined, ...(await withRevocations(session, combined, local.folder, checkFit)) }
   }
-  const merged = await keeping(kept)
+  const merged = await mergeInto(keptBranch)
   if (merged.misfits.length > 0) {
-    for (const other of others)
-      if ((await keeping(other)).misfits.length === 0)
-        throw doesNotFit(kept, merged.misfits, [
+    for (const other of otherBranches)
+      if ((await mergeInto(other)).misfits.length === 0)
+        throw doesNotFit(keptBranch, merged.misfits, [
           `keep the branch that fits: ${suggest`state resolve --keep ${other.name}`}`,
         ])
     // If no branch fits all members, accept the user's choice, unless it is the only branch or a state is unreadable.
-    if (others.length === 0 || locked.length > 0)
-      throw doesNotFit(kept, merged.misfits, [
+    if (otherBranches.length === 0 || unreadableHosts.length > 0)
+      throw doesNotFit(keptBranch, merged.misfits, [
         `check the passphrase for typing errors, then get the newest state: ${suggest`state fetch`}`,
         'if the passphrase is lost, run this command on the controller that has made the last change',
       ])
   }
-  const own = writtenInventory(cluster)
-  const outdated = key === undefined ? outdatedOf(local.position(), own) : undefined
+  const localInventory = writtenInventory(cluster)
+  // Without a key, the local inventory replaces the stored one (see `draft`), which may undo a colleague's changes.
+  const outdated = stateKey === undefined ? outdatedOf(local.position(), localInventory) : undefined
   if (outdated !== undefined) await confirmUndoing(session, local, outdated)
-  if (others.length > 0)
+  if (otherBranches.length > 0)
     emit({ type: 'note', message: 'the branches of the shared state:', lines: forkLines(branches, replica.held) })
   const gains = `${countText(merged.revocations.length, 'revocation')} and ${countText(merged.added, 'certificate')}`
   const effects = [
-    ...(others.length === 0 ? [] : [`It gets ${gains} of the others, and nothing else of them.`]),
+    ...(otherBranches.length === 0 ? [] : [`It gets ${gains} of the others, and nothing else of them.`]),
     ...merged.droppedCas.map(
       (subject) => `The CA "${subject}" is dropped: if members trust it already, keep the other branch.`,
     ),
-    ...(kept.state && replica.base && !isSameCluster(kept.state, replica.base)
+    ...(keptBranch.state && replica.base && !isOfSameCluster(keptBranch.state, replica.base)
       ? ['It may belong to another cluster with this name than the files of this controller.']
       : []),
-    ...(locked.length === 0
+    ...(unreadableHosts.length === 0
       ? []
       : [
-          `The state on ${locked.join(', ')} has another passphrase, and is replaced unread: its revocations are lost. It stays there as ${sharedStatePath(cluster)}.unread-ID.`,
+          `The state on ${unreadableHosts.join(', ')} has another passphrase, and is replaced unread: its revocations are lost. It stays there as ${sharedStatePath(cluster)}.unread-ID.`,
           'If an administrator has changed the passphrase, this undoes that change, and everyone with the old one can open the state again.',
         ]),
-    ...(key === undefined ? ['Your passphrase becomes the new one, and your inventory is stored with it.'] : []),
+    ...(stateKey === undefined ? ['Your passphrase becomes the new one, and your inventory is stored with it.'] : []),
   ]
-  if (!(await ask.confirm(`Keep ${kept.name}? ${effects.join(' ')}`, '--yes'))) throw notConfirmed()
+  if (!(await ask.confirm(`Keep ${keptBranch.name}? ${effects.join(' ')}`, '--yes'))) throw notConfirmed()
   const draft = {
-    key: key ?? (await parts.vault.newKey()),
+    key: stateKey ?? (await parts.vault.newKey()),
     files: merged.files,
-    isUnread: key === undefined,
-    // As in `state passphrase`, a new passphrase must not vouch for code that was stored with the old one.
-    inventory: (key && kept.state?.inventory) ?? appliedNow(own, kept.state?.inventory),
-    replaces: [kept, ...others].flatMap(({ state }) => state ?? []),
+    // If no state could be read, the hosts keep their old files under another name.
+    isUnread: stateKey === undefined,
+    // With a new passphrase, store the local inventory. An inventory is code that others will run, and the new
+    // passphrase must not vouch for code that was stored with the old one.
+    inventory: (stateKey && keptBranch.state?.inventory) ?? markAppliedNow(localInventory, keptBranch.state?.inventory),
+    replaces: [keptBranch, ...otherBranches].flatMap(({ state }) => state ?? []),
   }
   const state = await replica.publish(hosts, draft)
-  const aside = await replica.install(state, state.files, kept.name !== 'local')
+  // If another branch replaces the local `pki/`, keep the old directory.
+  const asideFolder = await replica.install(state, state.files, keptBranch.name !== 'local')
   for (const host of hosts) if (replica.held.get(host) === state.id) session.changed.add(host)
-  const old = aside === undefined ? '' : ` The previous files of pki/ are in ${aside}`
-  emit({ type: 'note', message: `stored ${kept.name} as state ${state.serial}. ${effects.join(' ')}${old}` })
+  const previousFilesText = asideFolder === undefined ? '' : ` The previous files of pki/ are in ${asideFolder}`
+  emit({
+    type: 'note',
+    message: `stored ${keptBranch.name} as state ${state.serial}. ${effects.join(' ')}${previousFilesText}`,
+  })
   return true
 }
 
@@ -137,7 +160,11 @@ function doesNotFit({ name }: Branch, misfits: readonly Problem[], next: string[
 }
 
 /** Returns undefined if the controller has no state that the passphrase opens. */
-async function openBase({ local, replica, vault }: Omit<Parts, 'shelves'>): Promise<Opened | undefined> {
+async function openBase({
+  local,
+  replica,
+  vault,
+}: Omit<SharedStateParts, 'shelves'>): Promise<OpenedState | undefined> {
   const state = replica.base && (await vault.open(local.sealed(replica.base)))
   return typeof state === 'object' ? state : undefined
 }

@@ -3,13 +3,16 @@ import { suggest } from '#base/suggest.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
-import { partsOf, type Parts } from '../run/parts.ts'
+import { partsOf, type SharedStateParts } from '../run/parts.ts'
 
-/** The session of a command that fetches and stores by itself. */
+/**
+ * Opens the session of a `state` command, which fetches and stores the shared state itself. Fails if the inventory has
+ * none.
+ */
 export function withStateSession(
   command: string,
   options: CommonOptions,
-  work: (session: Session, parts: Parts) => Promise<ExitCode>,
+  work: (session: Session, parts: SharedStateParts) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   return withSession({ command }, options, (session) => {
     if (session.cluster.state !== undefined) return work(session, partsOf(session, command))
@@ -22,7 +25,7 @@ export function withStateSession(
 /** Locks the hosts and the local copy of the state, and then reads which state each host has. */
 export function withStateLocked<T>(
   session: Session,
-  { local, shelves, replica }: Parts,
+  { local, shelves, replica }: SharedStateParts,
   work: (hosts: string[]) => Promise<T>,
 ): Promise<T> {
   return withLocks(session, async ({ signal }) => {

@@ -9,6 +9,7 @@ export interface AgeJob {
 
 export type AgeResult = Uint8Array | 'locked' | 'damaged'
 
+/** Encrypts or decrypts bytes with a passphrase, in the format of the tool age. */
 export async function runAge({ does, bytes, passphrase, workFactor }: AgeJob): Promise<AgeResult> {
   if (does === 'decrypt') return decrypt(bytes, passphrase)
   const encrypter = new Encrypter()
@@ -21,7 +22,8 @@ async function decrypt(sealed: Uint8Array, passphrase: string): Promise<AgeResul
   const decrypter = new Decrypter()
   decrypter.addPassphrase(passphrase)
   let failure: AgeResult = 'damaged'
-  // The errors of the library differ only in their text. It asks the next identity only if the passphrase does not fit.
+  // Tell a wrong passphrase from a damaged file. The library's errors differ only in their text, but it tries this
+  // second identity only if the passphrase does not fit.
   decrypter.addIdentity({
     unwrapFileKey() {
       failure = 'locked'
@@ -29,7 +31,7 @@ async function decrypt(sealed: Uint8Array, passphrase: string): Promise<AgeResul
     },
   })
   return decrypter.decrypt(sealed).catch((error: unknown) => {
-    // A lack of memory says nothing about the file.
+    // A lack of memory is not reported as a damaged file.
     if (error instanceof RangeError) throw error
     return failure
   })

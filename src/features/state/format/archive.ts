@@ -3,12 +3,12 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 
 import { extract, pack } from 'tar-stream'
 
-import type { Files } from '../files.ts'
+import type { StateFiles } from '../files.ts'
 
-/** Limits what a small archive can unpack to. */
+/** The limit for the unpacked size, so that a small archive cannot exhaust the memory. */
 const largestContent = 256 * 2 ** 20
 
-export async function archiveOf(files: Files): Promise<Buffer> {
+export async function packArchive(files: StateFiles): Promise<Buffer> {
   const archive = pack()
   for (const [name, bytes] of files) archive.entry({ name, mode: 0o600 }, bytes)
   archive.finalize()
@@ -16,7 +16,7 @@ export async function archiveOf(files: Files): Promise<Buffer> {
 }
 
 /** Throws unless the archive has only plain files, which can all be written below one directory. */
-export async function filesIn(gzipped: Buffer): Promise<Files> {
+export async function unpackArchive(gzipped: Buffer): Promise<StateFiles> {
   const archive = extract()
   archive.end(gunzipSync(gzipped, { maxOutputLength: largestContent }))
   const files = new Map<string, Buffer>()

@@ -3,18 +3,24 @@ import { Worker } from 'node:worker_threads'
 import type { Secret } from '#base/secret.ts'
 import { runAge, type AgeJob, type AgeResult } from './age.ts'
 
-/** A passphrase that may encrypt states: it has opened the previous one, or the user has chosen it. */
+/**
+ * What the shared state (the archive of `pki/` and the inventory on the hosts) is encrypted with, in the format of the
+ * tool `age`. The passphrase is a trusted one: it has opened the previous state, or the user has chosen it.
+ */
 export interface StateKey {
   passphrase: Secret
   workFactor: number
 }
 
-/** `locked`: the file has another passphrase. `damaged`: it is no age file with a passphrase, or it was changed. */
+/**
+ * The result of a decryption. `locked`: the file has another passphrase. `damaged`: it is no age file with a
+ * passphrase, or it was changed.
+ */
 export type Unsealed = { plain: Buffer; key: StateKey } | 'locked' | 'damaged'
 
 /**
- * This is the default of the age format, at which each guess needs 256 MiB of memory. A higher factor is refused,
- * because a header could otherwise exhaust the controller.
+ * The scrypt work factor. This is age's default, at which each guess needs 256 MiB of memory. A file with a higher
+ * factor is refused, as it could exhaust the controller's memory.
  */
 const usualWorkFactor = 18
 
@@ -30,7 +36,8 @@ export async function seal(plain: Buffer, { passphrase, workFactor }: StateKey):
 
 /** Returns the content only after all of it is authenticated. `passphrases` is called only for a well-formed header. */
 export async function unseal(sealed: Buffer, passphrases: () => Promise<readonly Secret[]>): Promise<Unsealed> {
-  const workFactor = Number(header.exec(sealed.toString('latin1', 0, 200))?.[1] ?? Infinity)
+  // A malformed header counts as an infinite work factor, and so as damaged.
+  const workFactor = Number(headerPattern.exec(sealed.toString('latin1', 0, 200))?.[1] ?? Infinity)
   if (workFactor > usualWorkFactor) return 'damaged'
   for (const passphrase of await passphrases()) {
     const plain = await run({ does: 'decrypt', bytes: sealed, passphrase: passphrase.reveal(), workFactor })
@@ -40,17 +47,23 @@ export async function unseal(sealed: Buffer, passphrases: () => Promise<readonly
   return 'locked'
 }
 
-/** The header of a file with a passphrase. The library would read one of any length, and accept a higher factor. */
-const header =
+/**
+ * The header of an age file with a passphrase. We check it first, as the library accepts any length and higher work
+ * factors.
+ */
+const headerPattern =
   /^age-encryption\.org\/v1\n-> scrypt [A-Za-z\d+/]{22} ([1-9]\d?)\n[A-Za-z\d+/]{43}\n--- [A-Za-z\d+/]{43}\n/
 
-/** Below this factor, a key is derived before a thread would have started. */
+/** Below this work factor, deriving a key takes less time than starting a thread. */
 const threadFromFactor = 14
 
-/** The derivation of a key takes a second or more, during which the keep-alives of locks and SSH must continue. */
+/**
+ * Runs the job in a worker thread. Deriving a key takes a second or more, and must not block the keep-alives of locks
+ * and SSH.
+ */
 async function run(job: AgeJob): Promise<AgeResult> {
   if (job.workFactor < threadFromFactor) return runAge(job)
-  const worker = new Worker(entry, { workerData: job })
+  const worker = new Worker(workerUrl, { workerData: job })
   try {
     return await new Promise((resolve, reject) => void worker.on('message', resolve).on('error', reject))
   } finally {
@@ -59,4 +72,4 @@ async function run(job: AgeJob): Promise<AgeResult> {
 }
 
 /** In the bundle, this code is in a directory beside the worker. */
-const entry = new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : '../age-worker.js', import.meta.url)
+const workerUrl = new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : '../age-worker.js', import.meta.url)

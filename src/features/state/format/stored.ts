@@ -1,13 +1,17 @@
-import { DeployError, refusedError } from '#base/errors.ts'
+import { DeployError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
-import { digestOf, indexOf, largestState, newestRevision, recordName, revisionIn, type Files } from '../files.ts'
+import { NewerFormat } from '#migrations/newer-format.ts'
+import { migrateManifest, sharedStateFormat } from '#migrations/shared-state.ts'
+import { digestOf, indexOf, largestState, newestRevision, recordName, revisionIn, type StateFiles } from '../files.ts'
 import type { Lineage } from '../history.ts'
 import type { AppliedInventory } from '../inventory.ts'
-import { archiveOf, filesIn } from './archive.ts'
+import { packArchive, unpackArchive } from './archive.ts'
 import { seal, unseal, type StateKey } from './keyring.ts'
-import { highestRevision, indexSchema, manifestSchema } from './schema.ts'
+import { maxCaRevision, indexSchema, manifestSchema } from './schema.ts'
 
-/** What a state says about itself: `state.json` in its archive. */
+/**
+ * A state is an encrypted archive of `pki/` and the inventory. This is its description: `state.json` in the archive.
+ */
 export interface Manifest extends Lineage {
   cluster: string
   /** The ID of the state from which it was made. */
@@ -15,25 +19,30 @@ export interface Manifest extends Lineage {
   inventory: AppliedInventory
 }
 
-/** An authenticated state. */
-export interface Opened extends Manifest {
-  files: Files
+/** A state that was decrypted and authenticated. `sealed` is its encrypted file. */
+export interface OpenedState extends Manifest {
+  files: StateFiles
   sealed: Buffer
   key: StateKey
 }
 
-/** Encrypts a gzipped tar archive, so that `age --decrypt FILE | tar xz` unpacks it. */
-export async function sealState(manifest: Omit<Manifest, 'id'>, files: Files, key: StateKey): Promise<Opened> {
+/** Encrypts a gzipped tar archive, so that `age --decrypt FILE | tar xz` unpacks it. The manifest needs an identity. */
+export async function sealState(
+  manifest: Omit<Manifest, 'id'>,
+  files: StateFiles,
+  key: StateKey,
+): Promise<OpenedState> {
   const { sources, ...inventory } = manifest.inventory
-  const format = manifest.identity === undefined ? 1 : newestFormat
+  const stored = { format: sharedStateFormat, ...manifest, inventory }
   const entries = new Map<string, Buffer>()
-  entries.set(manifestName, Buffer.from(`${JSON.stringify({ format, ...manifest, inventory }, undefined, 2)}\n`))
+  entries.set(manifestName, Buffer.from(`${JSON.stringify(stored, undefined, 2)}\n`))
   for (const [path, text] of Object.entries(sources)) entries.set(`inventory/${path}`, Buffer.from(text, 'base64'))
+  // In the archive, the files lie in `pki/CLUSTER/`, as on disk. In memory, their paths lack the cluster's name.
   for (const [path, bytes] of files) entries.set(path.replace(/^pki\//, `pki/${manifest.cluster}/`), bytes)
-  const plain = await archiveOf(entries)
+  const plain = await packArchive(entries)
   const sealed = await seal(plain, key)
-  // Otherwise a state that all controllers ignore would replace the good one on the hosts.
-  if (sealed.length > largestState || (await contentOf(plain).catch(() => undefined)) === undefined)
+  // Read the state back. Otherwise one that all controllers ignore would replace the good one on the hosts.
+  if (sealed.length > largestState || (await contentOf(plain).catch(undefinedIfDamaged)) === undefined)
     throw new DeployError({
       code: 'state-not-stored',
       message: 'the shared state would be too large, or have a file that controllers reject',
@@ -42,28 +51,29 @@ export async function sealState(manifest: Omit<Manifest, 'id'>, files: Files, ke
   return { ...manifest, id: digestOf(sealed), files, sealed, key }
 }
 
+/** Decrypts and unpacks a state. Returns `locked` if none of the passphrases fits. */
 export async function openSealed(
   sealed: Buffer,
   passphrases: () => Promise<readonly Secret[]>,
-): Promise<Opened | 'locked' | 'damaged'> {
+): Promise<OpenedState | 'locked' | 'damaged'> {
   const unsealed = await unseal(sealed, passphrases)
   if (typeof unsealed === 'string') return unsealed
-  const content = await contentOf(unsealed.plain).catch(() => undefined)
-  if (content === 'newer')
-    throw refusedError({ message: 'the shared state was stored by a newer etcd-deploy', next: 'update etcd-deploy' })
+  const content = await contentOf(unsealed.plain).catch(undefinedIfDamaged)
   return content === undefined ? 'damaged' : { ...content, id: digestOf(sealed), sealed, key: unsealed.key }
 }
 
-/** Format 2 adds `identity`. etcd-deploy 1.0.0 must refuse it, as it would drop that key from the next state. */
-const newestFormat = 2
+/** A newer state must not count as damaged, because a damaged one is ignored and then replaced. */
+function undefinedIfDamaged(error: unknown): undefined {
+  if (error instanceof NewerFormat) throw error
+}
+
 const manifestName = 'state.json'
 
 /** Throws if anything in the archive is not as `sealState` writes it. */
-async function contentOf(plain: Buffer): Promise<Omit<Opened, 'id' | 'sealed' | 'key'> | 'newer'> {
-  const entries = await filesIn(plain)
-  const raw = JSON.parse(String(entries.get(manifestName))) as { format?: unknown }
-  if (typeof raw.format === 'number' && raw.format > newestFormat) return 'newer'
-  const { format: _, ...manifest } = manifestSchema.parse(raw)
+async function contentOf(plain: Buffer): Promise<Omit<OpenedState, 'id' | 'sealed' | 'key'>> {
+  const entries = await unpackArchive(plain)
+  const stored = JSON.parse(String(entries.get(manifestName))) as Record<string, unknown>
+  const manifest = manifestSchema.parse(migrateManifest(stored))
   const below = (prefix: string): [string, Buffer][] =>
     [...entries].flatMap(([path, bytes]) => (path.startsWith(prefix) ? [[path.slice(prefix.length), bytes]] : []))
   const files = new Map(below(`pki/${manifest.cluster}/`).map(([path, bytes]) => [`pki/${path}`, bytes]))
@@ -73,7 +83,7 @@ async function contentOf(plain: Buffer): Promise<Omit<Opened, 'id' | 'sealed' | 
   const isComplete =
     Object.hasOwn(sources, manifest.inventory.main) &&
     indexSchema.parse(indexOf(files)).revision === newestRevision(files.keys()) &&
-    [...files.keys()].every((path) => (revisionIn(path) ?? 0) <= highestRevision)
+    [...files.keys()].every((path) => (revisionIn(path) ?? 0) <= maxCaRevision)
   if (!isComplete) throw new Error('the files of the state do not fit its description')
   return { ...manifest, inventory: { ...manifest.inventory, sources }, files }
 }

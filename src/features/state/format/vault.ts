@@ -1,13 +1,13 @@
 import type { Secret } from '#base/secret.ts'
 import type { Passphrase } from '#pki/ca-key.ts'
-import type { Files } from '../files.ts'
+import type { StateFiles } from '../files.ts'
 import type { StateKey } from './keyring.ts'
-import type { Manifest, Opened } from './stored.ts'
+import type { Manifest, OpenedState } from './stored.ts'
 
 /** Decrypts and encrypts the states of one cluster. The libraries and the passphrase are loaded only on use. */
 export interface Vault {
-  open(sealed: Buffer): Promise<Opened | 'locked' | 'damaged'>
-  seal(manifest: Omit<Manifest, 'id'>, files: Files, key: StateKey): Promise<Opened>
+  open(sealed: Buffer): Promise<OpenedState | 'locked' | 'damaged'>
+  seal(manifest: Omit<Manifest, 'id'>, files: StateFiles, key: StateKey): Promise<OpenedState>
   /** Returns the key for a first state. Refuses a weak passphrase. */
   newKey(): Promise<StateKey>
 }

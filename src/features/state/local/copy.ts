@@ -1,60 +1,68 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 
-import { hideFromGit, makeDirectory, removePath, writeFiles } from '#base/durable-files.ts'
+import { makeDirectory, makePrivateFolder, removePath, writeFiles } from '#base/durable-files.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { refuseUnsafe } from '#pki/access.ts'
 import { clusterFolder } from '#pki/files.ts'
-import { refuseUnwritable } from '#pki/writable.ts'
-import { digestsOf, recordName, type Digests, type Files } from '../files.ts'
-import type { Manifest, Opened } from '../format/stored.ts'
-import type { Entry } from '../history.ts'
+import { refuseUnwritablePki } from '#pki/writable.ts'
+import { digestsOf, recordName, type Digests, type StateFiles } from '../files.ts'
+import type { Manifest, OpenedState } from '../format/stored.ts'
+import type { StateEntry } from '../history.ts'
 import { pkiReader, swapPki, writePki } from './pki-files.ts'
-import { isTaken, takeTurn } from './turn.ts'
+import { isLocalLockHeld, takeLocalLock } from './turn.ts'
 
-/** What the controller knows of the shared state without the passphrase. */
+/**
+ * The shared state is an encrypted copy of `pki/` and the inventory on the hosts, and each version of it is called a
+ * state. A position is what the controller (this machine) knows of it without the passphrase: which state it has, and
+ * what it has begun since.
+ */
 export interface Position {
-  /** The state that it has fetched or stored last. */
+  /** The state that this controller has fetched or stored last, with the digest of each of its files. */
   base?: (Manifest & { digests: Digests }) | undefined
   /**
    * States whose upload began after `base`. An unreachable host may have one, so the next state must replace them too.
    */
-  attempts?: readonly Entry[] | undefined
+  attempts?: readonly StateEntry[] | undefined
   /**
-   * This is set while the changes since `base` can be dropped, because they have reached no host and no client, or are
-   * only a half-finished fetch.
+   * Set while the local changes since `base` may be dropped after a crash. That holds during a run whose changes have
+   * reached no host and no client yet, and during a fetch.
    */
   busy?: 'run' | 'fetch' | undefined
   /**
-   * The last applied inventory that matched the local one. `meaning`, `values` and `spelling` are the results of
-   * `meaningOf`, `sharedValues` and `spellingOf` at that time.
+   * The inventory at the last time that the local file matched the one applied to the cluster. `values` are its
+   * settings that describe the cluster, `meaning` is a digest of those, and `spelling` a digest of its exact text.
    */
   agreed?: { meaning: string; spelling: string; values?: Record<string, unknown>; at?: string } | undefined
 }
 
-/** The controller's copy of the state. Its `Position` is stored in `pki/` too, so that it is copied with the files. */
+/**
+ * The controller's copy of the shared state. Its `Position` is stored below the directory `pki/`, so that whoever
+ * copies that directory copies the position too.
+ */
 export class LocalCopy {
-  /** Has the position, the encrypted base, and replaced directories. */
+  /** The directory with `position.json`, the encrypted base state, and replaced copies of `pki/`. */
   readonly folder: string
-  readonly #pki: string
-  readonly #record: string
+  readonly #pkiFolder: string
+  readonly #recordPath: string
   readonly #readPki: () => Map<string, Buffer>
 
   constructor({ name, pki }: Pick<Cluster, 'name' | 'pki'>, recordPath: string) {
-    this.#pki = clusterFolder(pki.dir, name)
-    this.folder = join(dirname(this.#pki), '.shared', basename(this.#pki))
-    this.#record = recordPath
-    this.#readPki = pkiReader(this.#pki)
+    this.#pkiFolder = clusterFolder(pki.dir, name)
+    this.folder = join(dirname(this.#pkiFolder), '.shared', basename(this.#pkiFolder))
+    this.#recordPath = recordPath
+    this.#readPki = pkiReader(this.#pkiFolder)
   }
 
-  files(): Files {
+  /** Reads the files that belong in a state: those of `pki/`, and the record of an unfinished operation. */
+  files(): StateFiles {
     const files = this.#readPki()
-    return existsSync(this.#record) ? files.set(recordName, readFileSync(this.#record)) : files
+    return existsSync(this.#recordPath) ? files.set(recordName, readFileSync(this.#recordPath)) : files
   }
 
   /**
-   * Returns an empty position if its file is missing or damaged. The local files are then compared with the hosts'
-   * state.
+   * Reads the stored position. Returns an empty one if its file or that of the base state is missing, or if it is
+   * damaged. The controller then counts as one that has never fetched or stored a state.
    */
   position(): Position {
     try {
@@ -65,48 +73,61 @@ export class LocalCopy {
     }
   }
 
+  /** Stores these fields of the position, and keeps the others. */
   async update(changes: Position): Promise<void> {
     const before = this.position()
     const content = JSON.stringify({ ...before, ...changes })
     if (content === JSON.stringify(before)) return
-    this.#make()
-    writeFiles([{ path: join(this.folder, 'position.json'), content, mode: 0o600 }])
+    this.#prepareFolder()
+    writeFiles([{ path: join(this.folder, 'position.json'), content }], this.folder)
   }
 
-  sealed(base: Entry): Buffer {
+  /** Returns the encrypted file of the base state. */
+  sealed(base: StateEntry): Buffer {
     return readFileSync(this.#sealedPath(base))
   }
 
-  async setBase({ files, sealed, key: _, ...manifest }: Opened, more: Position = {}): Promise<void> {
+  /** Records this state as the one that was fetched or stored last, and deletes the encrypted files of earlier ones. */
+  async setBase({ files, sealed, key: _, ...manifest }: OpenedState, otherChanges: Position = {}): Promise<void> {
     const path = this.#sealedPath(manifest)
-    writeFiles([{ path, content: sealed, mode: 0o600 }])
-    await this.update({ base: { ...manifest, digests: digestsOf(files) }, attempts: undefined, ...more })
+    writeFiles([{ path, content: sealed }], this.folder)
+    await this.update({ base: { ...manifest, digests: digestsOf(files) }, attempts: undefined, ...otherChanges })
     for (const name of readdirSync(this.folder))
       if (name.endsWith('.age') && name !== basename(path)) removePath(join(this.folder, name))
   }
 
-  /** Replaces the files. Returns the place of the old `pki/` directory, if `keepsOld` is set and there was one. */
-  async install(files: Files, { keepsOld }: { keepsOld: boolean }): Promise<string | undefined> {
-    const next = join(this.folder, 'next')
-    const aside = join(this.folder, keepsOld ? `replaced-${new Date().toISOString().replaceAll(':', '-')}` : 'old')
-    removePath(aside)
-    await writePki(next, files)
-    swapPki(this.#pki, next, aside)
-    const content = files.get(recordName)
-    if (content === undefined) removePath(this.#record)
-    else writeFiles([{ path: this.#record, content, mode: 0o600 }])
-    if (!keepsOld) removePath(aside)
-    return existsSync(aside) ? aside : undefined
+  /**
+   * Replaces the local files with those of a state. With `keepsOld`, returns the directory to which the old `pki/` was
+   * moved, if there was one.
+   */
+  async install(files: StateFiles, { keepsOld }: { keepsOld: boolean }): Promise<string | undefined> {
+    const stagingFolder = join(this.folder, 'next')
+    const asideFolder = join(
+      this.folder,
+      keepsOld ? `replaced-${new Date().toISOString().replaceAll(':', '-')}` : 'old',
+    )
+    removePath(asideFolder)
+    await writePki(stagingFolder, files)
+    swapPki(this.#pkiFolder, stagingFolder, asideFolder)
+    const operationRecord = files.get(recordName)
+    if (operationRecord === undefined) removePath(this.#recordPath)
+    else writeFiles([{ path: this.#recordPath, content: operationRecord }], dirname(this.#recordPath))
+    if (!keepsOld) removePath(asideFolder)
+    return existsSync(asideFolder) ? asideFolder : undefined
   }
 
+  /**
+   * Takes the lock that keeps other processes on this machine from replacing `pki/`. Returns the function that releases
+   * it.
+   */
   takeTurn(signal: AbortSignal): Promise<() => void> {
-    this.#make()
-    return takeTurn(join(this.folder, 'turn'), signal)
+    this.#prepareFolder()
+    return takeLocalLock(join(this.folder, 'turn'), signal)
   }
 
-  /** Whether another process of this controller changes the cluster now. It keeps the files up to date. */
+  /** Whether another process on this controller is changing the cluster. That process keeps the files up to date. */
   isInUse(): boolean {
-    return this.position().busy === 'run' && isTaken(join(this.folder, 'turn'))
+    return this.position().busy === 'run' && isLocalLockHeld(join(this.folder, 'turn'))
   }
 
   /** Forgets the shared state, but keeps `pki/`. */
@@ -116,15 +137,15 @@ export class LocalCopy {
     if (base !== undefined) removePath(this.#sealedPath(base))
   }
 
-  #sealedPath({ id }: Entry): string {
+  #sealedPath({ id }: StateEntry): string {
     return join(this.folder, `${id}.age`)
   }
 
-  #make(): void {
-    const root = dirname(this.#pki)
-    refuseUnsafe(root, this.#pki)
-    refuseUnwritable(this.folder, 'the shared state')
+  #prepareFolder(): void {
+    const root = dirname(this.#pkiFolder)
+    refuseUnsafe(root, this.#pkiFolder)
+    refuseUnwritablePki(this.folder, 'the shared state')
+    makePrivateFolder(root)
     makeDirectory(this.folder, 0o700)
-    hideFromGit(root)
   }
 }

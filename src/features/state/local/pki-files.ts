@@ -3,7 +3,7 @@ import { basename, dirname, join } from 'node:path'
 
 import { removePath, renamePath } from '#base/durable-files.ts'
 import { publish } from '#pki/publish.ts'
-import { indexPath, isIndex, newestRevision, revisionIn, type Files } from '../files.ts'
+import { indexPath, isIndex, newestRevision, revisionIn, type StateFiles } from '../files.ts'
 
 /** Reads the cluster's directory in `pki/`. Unchanged files are cached, as a run reads it before each change. */
 export function pkiReader(folder: string): () => Map<string, Buffer> {
@@ -14,23 +14,24 @@ export function pkiReader(folder: string): () => Map<string, Buffer> {
     if (stats === undefined) return []
     const stamp = `${stats.ino} ${stats.size} ${stats.ctimeNs}`
     const cached = cache.get(name)
-    // Only published files never change in place. The clock of a file system is too coarse to show every change of the
-    // others.
+    // Use the cache only for the files of a revision, which never change. For others, a timestamp is too coarse to show
+    // every change.
     const bytes = cached?.stamp === stamp && revisionIn(name) !== undefined ? cached.bytes : readFileSync(path)
     cache.set(name, { stamp, bytes })
     return [[name, bytes]]
   }
   return () => {
     const names = existsSync(folder) ? namesBelow(folder, 'pki') : []
+    // Each change of `pki/` adds a numbered directory, a revision, with an index file. Only the newest index is needed.
     const newest = indexPath(newestRevision(names))
     return new Map(names.filter((name) => !isIndex(name) || name === newest).flatMap(read))
   }
 }
 
 /** Writes the files as the new directory `folder`. */
-export async function writePki(folder: string, files: Files): Promise<void> {
+export async function writePki(folder: string, files: StateFiles): Promise<void> {
   const inside = [...files].flatMap(([path, bytes]) =>
-    path.startsWith('pki/') ? [[path.slice(4), bytes] as const] : [],
+    path.startsWith('pki/') ? [[path.slice('pki/'.length), bytes] as const] : [],
   )
   // Fill unused revision numbers with placeholders, so that a run which has read an older revision cannot publish one.
   const used = new Set([...files.keys()].map(revisionIn))
@@ -39,12 +40,13 @@ export async function writePki(folder: string, files: Files): Promise<void> {
   )
   const placeholders = gaps.map((revision) => [`${revision}/${placeholder}`, ''] as const)
   removePath(folder)
-  await publish(dirname(folder), basename(folder), Object.fromEntries<Buffer | string>([...inside, ...placeholders]))
+  const all = Object.fromEntries<Buffer | string>([...inside, ...placeholders])
+  await publish(dirname(folder), basename(folder), all, dirname(folder))
 }
 
-/** Replaces `folder` with `next`, and moves the old directory to `aside`. */
-export function swapPki(folder: string, next: string, aside: string): void {
-  if (existsSync(folder)) renamePath(folder, aside)
+/** Replaces `folder` with `next`, and moves the old directory to `asideFolder`. */
+export function swapPki(folder: string, next: string, asideFolder: string): void {
+  if (existsSync(folder)) renamePath(folder, asideFolder)
   renamePath(next, folder)
 }
 

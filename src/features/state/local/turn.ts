@@ -6,15 +6,15 @@ import { removePath } from '#base/durable-files.ts'
 import { refusedError } from '#base/errors.ts'
 import { hasCode } from '#pki/publish.ts'
 
-const beatMs = 5000
-const silenceMs = 30_000
-const patienceMs = 15_000
+const touchEveryMs = 5000
+const staleAfterMs = 30_000
+const longestWaitMs = 15_000
 
 /** Keeps other processes on this controller from replacing `pki/`, until the returned function is called. */
-export async function takeTurn(path: string, signal: AbortSignal): Promise<() => void> {
-  const untilMs = Date.now() + patienceMs
-  while (!created(path)) {
-    if (!isTaken(path)) rmSync(path, { force: true })
+export async function takeLocalLock(path: string, signal: AbortSignal): Promise<() => void> {
+  const untilMs = Date.now() + longestWaitMs
+  while (!tryCreate(path)) {
+    if (!isLocalLockHeld(path)) rmSync(path, { force: true })
     else if (Date.now() < untilMs) await sleep(100, undefined, { signal })
     else
       throw refusedError({
@@ -24,26 +24,30 @@ export async function takeTurn(path: string, signal: AbortSignal): Promise<() =>
         next: 'wait until that run has ended',
       })
   }
-  const beat = setInterval(() => touch(path), beatMs).unref()
+  const heartbeat = setInterval(() => touch(path), touchEveryMs).unref()
   return () => {
-    clearInterval(beat)
+    clearInterval(heartbeat)
     removePath(path)
   }
 }
 
-/** The holder also touches the file, as a process ID proves nothing after a reboot or in a copy of the directory. */
-export function isTaken(path: string): boolean {
+/**
+ * Whether a live process holds this lock file. A process ID proves nothing after a reboot or in a copied directory, so
+ * the holder must also have touched the file recently.
+ */
+export function isLocalLockHeld(path: string): boolean {
   try {
     const [pid, machine] = readFileSync(path, 'utf8').split('\n')
+    // Signal 0 sends nothing, but throws if the process does not exist.
     if (machine === hostname()) process.kill(Number(pid), 0)
     // An empty file is being written now, or its process was killed at that moment.
-    return Date.now() - statSync(path).mtimeMs < (machine === undefined ? 1000 : silenceMs)
+    return Date.now() - statSync(path).mtimeMs < (machine === undefined ? 1000 : staleAfterMs)
   } catch {
     return false
   }
 }
 
-function created(path: string): boolean {
+function tryCreate(path: string): boolean {
   try {
     writeFileSync(path, `${process.pid}\n${hostname()}\n`, { flag: 'wx', mode: 0o600 })
     return true

@@ -2,21 +2,24 @@ import type { ExitCode } from '#base/errors.ts'
 import type { Connection, Host, RunOptions, RunResult, Script } from '#host/host.ts'
 import type { Session } from '#session/session.ts'
 import { connected, idIn } from '../hosts/shelves.ts'
-import type { Parts } from './parts.ts'
+import type { SharedStateParts } from './parts.ts'
 
 /**
- * Runs `work` on the local state at once, and reads the ID on each host together with its first probe. So a run that is
- * up to date needs no further round trip. If a host has another state, `work` is aborted before it has used any answer
- * of that host, or done more than probing. `shared noop` in the benchmark measures what this gains.
+ * Runs `work` without first checking whether the hosts have a newer shared state (the encrypted copy of `pki/` and the
+ * inventory). Instead, the ID of each host's state is read together with the first probe, a script that only reads the
+ * host. That saves a round trip if this machine is up to date; the benchmark's row `shared noop` measures the gain.
+ *
+ * If a host has an unknown state, `work` is aborted before it has used that host's answer or done more than probing.
+ * The result is then `outdated`, and the caller must fetch the state and run `work` again.
  */
 export async function ifUpToDate(
   session: Session,
-  { shelves, replica }: Parts,
+  { shelves, replica }: SharedStateParts,
   work: (session: Session) => Promise<ExitCode>,
 ): Promise<ExitCode | 'outdated'> {
   const outdated = new AbortController()
   const checks = new Map<string, Promise<unknown>>()
-  const note = (host: string, id: string | undefined): void => {
+  const noteStateId = (host: string, id: string | undefined): void => {
     replica.held.set(host, id)
     if (!replica.knows(id)) outdated.abort(new Error('a host has another shared state'))
   }
@@ -25,34 +28,36 @@ export async function ifUpToDate(
       if (!checks.has(host))
         checks.set(
           host,
-          shelves.readIds([host]).then((ids) => ids.forEach((id) => note(host, id))),
+          shelves.readIds([host]).then((ids) => ids.forEach((id) => noteStateId(host, id))),
         )
     await Promise.allSettled(checks.values())
     outdated.signal.throwIfAborted()
   }
-  const withId = async (host: Host, blocks: readonly Script[], options: RunOptions): Promise<RunResult> => {
+  const runAndReadId = async (host: Host, blocks: readonly Script[], options: RunOptions): Promise<RunResult> => {
     const result = await host.run([...blocks, shelves.probe], options)
-    note(host.name, idIn(result.blocks[blocks.length]?.stdout ?? ''))
+    noteStateId(host.name, idIn(result.blocks[blocks.length]?.stdout ?? ''))
     outdated.signal.throwIfAborted()
     return { ...result, blocks: result.blocks.slice(0, blocks.length) }
   }
-  const checking = (host: Host): Host => ({
+  // The first read-only script on a host also reads the ID. Anything else waits until all hosts have been checked.
+  const withStateCheck = (host: Host): Host => ({
     ...host,
     run(blocks, options) {
       if (options.isProbe !== true || checks.has(host.name)) return checkAll().then(() => host.run(blocks, options))
-      const result = withId(host, blocks, options)
+      const result = runAndReadId(host, blocks, options)
       checks.set(host.name, result)
       return result
     },
-    lock: (...given) => checkAll().then(() => host.lock(...given)),
-    stream: (...given) => checkAll().then(() => host.stream(...given)),
+    lock: (...args) => checkAll().then(() => host.lock(...args)),
+    stream: (...args) => checkAll().then(() => host.stream(...args)),
   })
   const connections = new Map(
     [...session.connections].map(([name, each]): [string, Connection] => [
       name,
-      each.kind === 'connected' ? { ...each, host: checking(each.host) } : each,
+      each.kind === 'connected' ? { ...each, host: withStateCheck(each.host) } : each,
     ]),
   )
+  // Hold back the command's output, as it is discarded if the local state turns out to be outdated.
   const answers: string[] = []
   const signal = AbortSignal.any([session.signal, outdated.signal])
   const attempt = work({
@@ -63,7 +68,7 @@ export async function ifUpToDate(
     answer: (text) => void answers.push(text),
   })
   await Promise.allSettled([attempt])
-  // The work may have failed before it has read a host, for example because of an outdated operation record.
+  // Check the remaining hosts too: the work may have failed before reading them, as with an outdated operation record.
   await checkAll().catch(() => {})
   if (outdated.signal.aborted) return 'outdated'
   for (const text of answers) session.answer(text)

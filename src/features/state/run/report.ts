@@ -1,11 +1,11 @@
 import { warningOf, type DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Emit } from '#engine/events.ts'
-import type { Entry } from '../history.ts'
-import type { Holdings } from '../sync/survey.ts'
+import type { StateEntry } from '../history.ts'
+import type { StateIdsByHost } from '../sync/survey.ts'
 
-export function reportStored(emit: Emit, nodes: readonly string[], held: Holdings, { id }: Entry): void {
-  const holders = nodes.filter((name) => held.get(name) === id)
+export function reportStored(emit: Emit, nodes: readonly string[], holdings: StateIdsByHost, { id }: StateEntry): void {
+  const holders = nodes.filter((name) => holdings.get(name) === id)
   emit({ type: 'note', message: `stored the shared state on ${holders.join(', ')}`, stateChanged: true })
   if (holders.length > nodes.length / 2) return
   emit({

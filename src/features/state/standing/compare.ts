@@ -1,51 +1,69 @@
 import { isDeepStrictEqual } from 'node:util'
 
 import { commandTraits } from '#engine/command-traits.ts'
-import { meaningOf, signerIn, spellingOf, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
+import { meaningDigest, signerIn, sourceDigest, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
 import type { LocalCopy, Position } from '../local/copy.ts'
-import { digestOfValues, merged, sharedValues, type Values } from './values.ts'
+import { digestOfValues, mergedValues, sharedValues, type InventoryValues } from './values.ts'
 
 /**
- * How a local inventory lacks changes of the applied one.
- * - `old`: it was the applied one, and is not edited since.
- * - `earlier`: it equals an inventory that was applied before. So it is an old checkout, or a revert.
- * - `old and edited`: both sides have changes.
- * - `unknown`: this directory has never had the applied one, so the changes may be on either side.
+ * The applied inventory is the one that any administrator has last applied to the cluster; the hosts store it. This
+ * says why a local inventory file lacks some of its changes.
+ * - `old`: the file was once the applied one, and has not been edited since.
+ * - `earlier`: it equals an inventory that was applied before, so it is an old checkout or a revert.
+ * - `old and edited`: both the file and the applied one have changed since they last matched.
+ * - `unknown`: they have never matched in this directory, so it is unknown which of them has changed.
  */
-export type Difference = 'old' | 'earlier' | 'old and edited' | 'unknown'
+export type InventoryLag = 'old' | 'earlier' | 'old and edited' | 'unknown'
 
+/**
+ * A local inventory that lacks changes of the applied one. "Shared values" are those that describe the cluster, without
+ * one machine's logins and paths.
+ */
 export interface Outdated {
-  difference: Difference
-  own: WrittenInventory
+  difference: InventoryLag
+  localInventory: WrittenInventory
   applied: AppliedInventory
   /** The shared values that were applied, with the local edits. */
-  values: Values
+  values: InventoryValues
   /** An update of the file to `values` would lose no edit. */
   canUpdate: boolean
 }
 
-/** The one comparison of inventories. Returns undefined if the local one is the applied one, with or without edits. */
+/**
+ * Compares the local inventory (`written`) with the applied one (`base.inventory`). `agreed` describes both at the last
+ * time that they matched. Returns undefined if the local one lacks none of the applied changes, even if it has edits of
+ * its own.
+ */
 export function outdatedOf({ base, agreed }: Position, written: WrittenInventory): Outdated | undefined {
   if (base === undefined) return undefined
-  const [own, applied] = [withCaOf(base.inventory, written), withCaOf(written, base.inventory)]
-  const [ours, theirs] = [sharedValues(own), sharedValues(applied)]
-  if (isDeepStrictEqual(ours, theirs)) return undefined
-  // Earlier releases have noted only the digest, and have stored no CA.
-  const noted = [applied, own].find((each) => meaningOf(each) === agreed?.meaning)
+  // The certificate of an external CA (the signer) counts as a value. If only one side could read it, both get it.
+  const localInventory = withCaOf(base.inventory, written)
+  const applied = withCaOf(written, base.inventory)
+  const localShared = sharedValues(localInventory)
+  const appliedShared = sharedValues(applied)
+  if (isDeepStrictEqual(localShared, appliedShared)) return undefined
+  // Earlier releases of etcd-deploy recorded only a digest of the agreed values (`meaning`). To get the values, look
+  // for the side that still has this digest.
+  const unchangedSide = [applied, localInventory].find((each) => meaningDigest(each) === agreed?.meaning)
+  // Those releases also stored no CA of the signer. If one of them has stored the applied inventory, and it is
+  // unchanged, the local file lacks nothing.
   const lacksCa = signerIn(applied.value) !== undefined && base.inventory.signerCa === undefined
-  if (noted === applied && lacksCa) return undefined
-  const common = agreed?.values ?? (noted && sharedValues(noted))
-  const values = common === undefined ? theirs : merged(common, theirs, ours)
-  const isEarlier = applied.earlier?.includes(digestOfValues(ours)) === true
-  // The local file may contain a change that another controller has applied and since reverted. That is no local edit.
+  if (unchangedSide === applied && lacksCa) return undefined
+  const commonBase = agreed?.values ?? (unchangedSide && sharedValues(unchangedSide))
+  // Merge as Git does. The common base has the values at the last time that both inventories agreed.
+  const merged = commonBase === undefined ? appliedShared : mergedValues(commonBase, appliedShared, localShared)
+  const isEarlier = applied.earlier?.includes(digestOfValues(localShared)) === true
+  // Suppose that another controller has applied the same edit as the local file has, and then reverted it. The merge
+  // keeps that edit, but the file is outdated. `at` is the time at which an inventory was applied.
   const wasReverted = isEarlier && agreed?.at !== undefined && agreed.at !== applied.at
-  if (isDeepStrictEqual(values, ours) && !wasReverted) return undefined
-  const unedited = { own, applied, values: theirs, canUpdate: true }
-  if (isDeepStrictEqual(common, ours)) return { ...unedited, difference: 'old' }
+  if (isDeepStrictEqual(merged, localShared) && !wasReverted) return undefined
+  const unedited = { localInventory, applied, values: appliedShared, canUpdate: true }
+  if (isDeepStrictEqual(commonBase, localShared)) return { ...unedited, difference: 'old' }
   if (isEarlier) return { ...unedited, difference: 'earlier' }
-  if (common === undefined) return { ...unedited, difference: 'unknown', canUpdate: false }
-  const canUpdate = isDeepStrictEqual(values, merged(common, ours, theirs))
-  return { own, applied, values, canUpdate, difference: 'old and edited' }
+  if (commonBase === undefined) return { ...unedited, difference: 'unknown', canUpdate: false }
+  // If the merge gives the same result whichever side wins, no edits conflict.
+  const canUpdate = isDeepStrictEqual(merged, mergedValues(commonBase, localShared, appliedShared))
+  return { localInventory, applied, values: merged, canUpdate, difference: 'old and edited' }
 }
 
 /**
@@ -56,34 +74,47 @@ export function outdatedOf({ base, agreed }: Position, written: WrittenInventory
  */
 export type Conduct = 'applied' | 'update first' | 'own'
 
-/** The rules in docs/shared-state.md. `unfinished` is the name of the operation that has a record. */
-export function conductOf(command: string | undefined, difference: Difference, unfinished?: string): Conduct {
+/**
+ * Decides what a command does with an outdated inventory, by the rules in docs/shared-state.md. `unfinished` is the
+ * name of the unfinished operation, if any.
+ */
+export function conductOf(command: string | undefined, difference: InventoryLag, unfinished?: string): Conduct {
   if (difference === 'unknown') return 'own'
   if (command === undefined) return 'applied'
   const { kind, inventory, sharedState } = commandTraits(command)
+  // The command exists to apply or preview the local file, as `up` and `plan` do.
   if (inventory !== undefined) return 'own'
+  // For example, the command `member add` resumes the operation `member add`.
   const resumes = unfinished !== undefined && `${command} `.startsWith(`${unfinished} `)
   if (kind !== 'changes' || resumes) return 'applied'
   // Commands such as `state passphrase` use the local file, as they must not trust code stored with the old passphrase.
   return difference === 'old' && sharedState !== 'own' ? 'update first' : 'own'
 }
 
-export function isApplied(applied: WrittenInventory, own: WrittenInventory): boolean {
-  return isDeepStrictEqual(sharedValues(withCaOf(own, applied)), sharedValues(withCaOf(applied, own)))
+/** Whether both inventories describe the same cluster, apart from the logins and paths of each machine. */
+export function isApplied(applied: WrittenInventory, localInventory: WrittenInventory): boolean {
+  return isDeepStrictEqual(
+    sharedValues(withCaOf(localInventory, applied)),
+    sharedValues(withCaOf(applied, localInventory)),
+  )
 }
 
-/** The note that the local inventory has all of the applied one. Later differences are judged from here. */
-export function agreement(applied: AppliedInventory, own: WrittenInventory = applied): Position {
-  const values = sharedValues(withCaOf(own, applied))
-  return { agreed: { meaning: meaningOf(applied), spelling: spellingOf(own), values, at: applied.at } }
+/**
+ * The record that the local inventory has all changes of the applied one. Later comparisons use it as their common
+ * base.
+ */
+export function agreementRecord(applied: AppliedInventory, localInventory: WrittenInventory = applied): Position {
+  const values = sharedValues(withCaOf(localInventory, applied))
+  return { agreed: { meaning: meaningDigest(applied), spelling: sourceDigest(localInventory), values, at: applied.at } }
 }
 
-export async function noteIfApplied(local: LocalCopy, own: WrittenInventory): Promise<void> {
+/** Records the agreement if the local inventory equals the applied one, and that is not recorded yet. */
+export async function noteIfApplied(local: LocalCopy, localInventory: WrittenInventory): Promise<void> {
   const { base, agreed } = local.position()
-  if (base === undefined || !isApplied(base.inventory, own) || local.isInUse()) return
+  if (base === undefined || !isApplied(base.inventory, localInventory) || local.isInUse()) return
   if (agreed?.at === base.inventory.at) return
   // Ignore a failed write: at worst, the user is asked once more.
-  await local.update(agreement(base.inventory, own)).catch(() => {})
+  await local.update(agreementRecord(base.inventory, localInventory)).catch(() => {})
 }
 
 /**

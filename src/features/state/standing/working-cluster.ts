@@ -14,65 +14,88 @@ import { LocalCopy } from '../local/copy.ts'
 import { conductOf, outdatedOf, type Conduct, type Outdated } from './compare.ts'
 import { appliedText, updateAdvice } from './report.ts'
 import { caFileName, hasNewCa, hasNewSigner, signerAccess } from './signer.ts'
-import { forController, type Values } from './values.ts'
+import { forController, type InventoryValues } from './values.ts'
 
-/** Whether this controller is up to date, and what follows for one command. */
-export interface Standing {
+/**
+ * Several administrators may manage a cluster, each with a copy of its inventory. This says how the local file compares
+ * with the inventory that any of them has last applied. If the file is outdated, a command may work with the applied
+ * values instead.
+ */
+export interface SyncStatus {
   /** The cluster of the local file. */
   written: Cluster
   /** The cluster that the command works on. */
   cluster: Cluster
   outdated: Outdated | undefined
+  /** `own` if `cluster` is that of the local file. Otherwise it has the applied values. */
   conduct: Conduct
 }
 
-/** The cluster of each local inventory file. The key is `cluster.state`, because all copies of a cluster share it. */
-const files = new WeakMap<object, Cluster>()
+/**
+ * Maps the cluster that a command works on back to that of the local file. The key is the object `cluster.state`, which
+ * stays the same when a cluster is copied.
+ */
+const writtenClusters = new WeakMap<object, Cluster>()
 
-/** Compares with the state that was fetched last. This needs no host and no passphrase. */
-export async function compareWithSharedState(written: Cluster, command: string | undefined): Promise<Standing> {
+/** Compares the local inventory with the state that was fetched last. This needs no host and no passphrase. */
+export async function compareWithSharedState(written: Cluster, command: string | undefined): Promise<SyncStatus> {
   const { state } = withStoredState(written)
   const local = new LocalCopy(written, state.recordPath)
   const outdated = outdatedOf(local.position(), writtenInventory(written))
-  const record = outdated && (await state.record.read().catch(() => undefined))
-  const conduct = outdated === undefined ? 'own' : conductOf(command, outdated.difference, record?.name)
-  const rotates = command === rotationName
-  const applied = outdated && conduct !== 'own' ? await appliedCluster(written, outdated, local, rotates) : undefined
-  const cluster = applied ?? written
-  if (cluster.state !== undefined) files.set(cluster.state, written)
-  return { written, cluster, outdated, conduct: applied === undefined ? 'own' : conduct }
+  const unfinishedOperation = outdated && (await state.record.read().catch(() => undefined))
+  const conduct = outdated === undefined ? 'own' : conductOf(command, outdated.difference, unfinishedOperation?.name)
+  const isCaRotation = command === rotationName
+  const withAppliedValues =
+    outdated && conduct !== 'own' ? await appliedCluster(written, outdated, local, isCaRotation) : undefined
+  const cluster = withAppliedValues ?? written
+  if (cluster.state !== undefined) writtenClusters.set(cluster.state, written)
+  return { written, cluster, outdated, conduct: withAppliedValues === undefined ? 'own' : conduct }
 }
 
 /**
- * Like `compareWithSharedState`, after a fetch. Throws `Reopen` if the values have changed, as the session may have the wrong
- * hosts.
+ * Compares again after the shared state was fetched from the hosts. If the values to work with are no longer those of
+ * `cluster`, the session may be connected to the wrong hosts, so this throws `Reopen`, which starts it again.
  */
-export async function compareAfterFetch(cluster: Cluster, command: string): Promise<Standing> {
-  const standing = await compareWithSharedState((cluster.state && files.get(cluster.state)) ?? cluster, command)
-  if (isDeepStrictEqual(standing.cluster.state?.declared, cluster.state?.declared)) return standing
-  throw new Reopen(standing.written)
+export async function compareAfterFetch(cluster: Cluster, command: string): Promise<SyncStatus> {
+  const syncStatus = await compareWithSharedState(
+    (cluster.state && writtenClusters.get(cluster.state)) ?? cluster,
+    command,
+  )
+  if (isDeepStrictEqual(syncStatus.cluster.state?.declared, cluster.state?.declared)) return syncStatus
+  throw new Reopen(syncStatus.written)
 }
 
-/** Returns undefined if this release rejects the applied values, or if they do not fit the local edits. */
+/**
+ * The cluster of the applied values, with this controller's logins and paths. Undefined if this release rejects those
+ * values, or if they do not fit the local edits.
+ */
 async function appliedCluster(
   written: Cluster,
   outdated: Outdated,
   local: LocalCopy,
-  rotates: boolean,
+  isCaRotation: boolean,
 ): Promise<Cluster | undefined> {
-  const { own, applied, values } = outdated
-  const isNew = hasNewSigner(outdated)
-  const isMovePending = (isNew || signerIn(values) === undefined) && (await isStillSigning(written, rotates))
-  const keepsOwn = !hasNewCa(outdated) || isMovePending
-  const tls = { ...(values['tls'] as Values), ...(isMovePending && { signer: signerIn(own.value) }) }
-  const access: Values = keepsOwn
-    ? signerAccess(own)
-    : { ...(!isNew && signerAccess(own)), ca: appliedCaFile(outdated, local) }
-  const whole = forController({ ...values, tls }, own.value, applied.value, access)
-  const examined = examineInventory(whole, { file: written.file, connects: false })
+  const { localInventory, applied, values } = outdated
+  const isNewSigner = hasNewSigner(outdated)
+  // A signer is an external CA (`tls.signer`). If the applied inventory replaces or drops it, the local one stays in
+  // use until the CA has been rotated.
+  const awaitsCaRotation =
+    (isNewSigner || signerIn(values) === undefined) && (await isStillSigning(written, isCaRotation))
+  const keepsLocalSigner = !hasNewCa(outdated) || awaitsCaRotation
+  const tls = {
+    ...(values['tls'] as InventoryValues),
+    ...(awaitsCaRotation && { signer: signerIn(localInventory.value) }),
+  }
+  // The path of the signer's certificate, and the program that calls it. The local program still works for a renewed
+  // certificate of the same CA, but not for a new signer.
+  const access: InventoryValues = keepsLocalSigner
+    ? signerAccess(localInventory)
+    : { ...(!isNewSigner && signerAccess(localInventory)), ca: appliedCaFile(outdated, local) }
+  const rawInventory = forController({ ...values, tls }, localInventory.value, applied.value, access)
+  const examined = examineInventory(rawInventory, { file: written.file, connects: false })
   if (examined.kind === 'wrong') return undefined
   const { signer } = examined.cluster.pki
-  if (signer !== undefined && isNew && !keepsOwn && signerIn(applied.value)?.signWith !== undefined)
+  if (signer !== undefined && isNewSigner && !keepsLocalSigner && signerIn(applied.value)?.signWith !== undefined)
     signer.unusable = {
       code: 'signer-outdated',
       message: `this controller cannot get certificates, as it has no program for the new signer: ${appliedText(outdated)}`,
@@ -82,19 +105,21 @@ async function appliedCluster(
 }
 
 /** Whether `pki/` still uses the local inventory's signer. The applied inventory may name the next one long before. */
-async function isStillSigning(written: Cluster, rotates: boolean): Promise<boolean> {
+async function isStillSigning(written: Cluster, isCaRotation: boolean): Promise<boolean> {
   const store = await withStoredState(written)
     .state.openPki()
     .catch(() => undefined)
-  // A rotation that was interrupted before it chose its CA must lead to the applied signer.
-  if (rotates && store?.next === undefined) return false
-  const used = store?.signerCa(store.next)
-  return used !== undefined && isSignerOf(written.pki.signer, used.certificate)
+  // `store.next` is the CA to which a running rotation leads. A rotation that has not chosen it yet, perhaps because it
+  // was interrupted, must choose the signer of the applied inventory.
+  if (isCaRotation && store?.next === undefined) return false
+  const signerInUse = store?.signerCa(store.next)
+  return signerInUse !== undefined && isSignerOf(written.pki.signer, signerInUse.certificate)
 }
 
+/** Writes the signer's certificate of the applied inventory to a local file, and returns its path. */
 function appliedCaFile({ applied: { signerCa, value } }: Outdated, local: LocalCopy): string | undefined {
   if (signerCa === undefined) return signerIn(value)?.ca
   const path = join(local.folder, caFileName(signerCa))
-  if (!existsSync(path)) writeFiles([{ path, content: signerCa, mode: 0o600 }])
+  if (!existsSync(path)) writeFiles([{ path, content: signerCa }], local.folder)
   return path
 }

@@ -6,15 +6,15 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkCrlMatch } from '#preflight/certificates/crl-match.ts'
 import { checkPkiMatch } from '#preflight/certificates/pki-match.ts'
-import { endedCluster } from '#preflight/members/ended.ts'
+import { formerCluster } from '#preflight/members/former-members.ts'
 import type { Session } from '#session/session.ts'
 
 /** Returns the signs on the hosts that a `pki/` lacks their cluster, CA, certificates or revocations. */
 export type CheckFit = (store: PkiStore | undefined) => Promise<Problem[]>
 
-/** The hosts are read only once, and only if a branch is checked. */
+/** Returns a check of a `pki/` against the members. It reads the hosts only once, at its first call. */
 export function fitWithMembers(session: Session): CheckFit {
-  // An old inventory may be from before TLS.
+  // Read the certificates in any case, as an old inventory may date from before TLS was enabled.
   const cluster = { ...session.cluster, tls: { ...session.cluster.tls, mode: 'mutual' as const } }
   let reading: Promise<ObservedState> | undefined
   return async (store) => {
@@ -32,16 +32,20 @@ export function fitWithMembers(session: Session): CheckFit {
   }
 }
 
-/** Certificates outlive a restore or `down`, but every change is refused if `pki/` has the ID of the earlier cluster. */
+/**
+ * Finds hosts whose cluster ID this `pki/` does not know. The certificates may still match after a restore or `down`,
+ * but with the earlier cluster's ID every change would be refused.
+ */
 function checkClusterId(observed: ObservedState, store: PkiStore | undefined): Problem[] {
-  const own = store?.records.formed?.clusterId
-  if (store === undefined || own === undefined) return []
+  const localClusterId = store?.records.formed?.clusterId
+  if (store === undefined || localClusterId === undefined) return []
+  // `formed` is the host's marker of the cluster that was bootstrapped on it.
   return reachedHosts(observed).flatMap(([host, { formed }]) => {
-    if (formed === undefined || formed.clusterId === own || endedCluster(store, formed.clusterId)) return []
+    if (formed === undefined || formed.clusterId === localClusterId || formerCluster(store, formed.clusterId)) return []
     return refusalOn(host, {
       code: 'other-cluster',
       message: 'this host belongs to another cluster',
-      answered: `wanted: the copy with the cluster ID ${formed.clusterId}, not ${own}`,
+      answered: `wanted: the copy with the cluster ID ${formed.clusterId}, not ${localClusterId}`,
     })
   })
 }

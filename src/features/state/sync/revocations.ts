@@ -7,21 +7,21 @@ import type { Cluster } from '#inventory/model.ts'
 import { clusterFolder } from '#pki/files.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import type { StoredState } from '#state/state.ts'
-import { recordName, type Files } from '../files.ts'
+import { recordName, type StateFiles } from '../files.ts'
 import { pkiReader, writePki } from '../local/pki-files.ts'
 import type { CheckFit } from './fit.ts'
 import type { Merged } from './merge.ts'
 
 /**
- * Signs a revocation list with the revocations of all branches, and compares the result with the members. This happens
- * in `folder`, so that `pki/` changes only in one step.
+ * Signs a revocation list with the revocations of all branches, and compares the result with the members. It works on a
+ * copy below `folder`, so that `pki/` is later replaced in one step.
  */
 export async function withRevocations(
   { cluster, state }: { cluster: Cluster; state: StoredState },
   { files, revocations }: Merged,
   folder: string,
   checkFit: CheckFit,
-): Promise<{ files: Files; misfits: Problem[] }> {
+): Promise<{ files: StateFiles; misfits: Problem[] }> {
   const root = join(folder, 'merging')
   const pki = clusterFolder(root, cluster.name)
   try {

@@ -1,98 +1,106 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import { digestOf } from '../files.ts'
-import type { Opened } from '../format/stored.ts'
+import type { OpenedState } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
-import { includes, isSameCluster, type Lineage } from '../history.ts'
+import { isOrDescendsFrom, isOfSameCluster, type Lineage } from '../history.ts'
 
-/** The ID of the state on each host that has answered. Undefined if it has none. */
-export type Holdings = Map<string, string | undefined>
+/**
+ * The ID of the shared state (the encrypted copy of `pki/` and the inventory) on each host that has answered. The ID is
+ * the SHA-256 of the file, and undefined if the host has none.
+ */
+export type StateIdsByHost = Map<string, string | undefined>
 
-/** Sorted, because `held` has the order in which the hosts happened to answer. */
-export function hostsHolding(held: Holdings, isMeant: (id: string | undefined) => boolean): string[] {
-  return [...held].flatMap(([host, id]) => (isMeant(id) ? [host] : [])).toSorted()
+/** The hosts whose state ID matches, sorted by name, as `holdings` has the order in which they happened to answer. */
+export function hostsHolding(holdings: StateIdsByHost, matches: (id: string | undefined) => boolean): string[] {
+  return [...holdings].flatMap(([host, id]) => (matches(id) ? [host] : [])).toSorted()
 }
 
-/** The files on the hosts. */
-export interface Shelves {
+/** Access to the file of the shared state on each host. */
+export interface StateFileTransfer {
   download(host: string): Promise<Buffer>
   /**
-   * Replaces the file completely or not at all, and only if it still has the ID `expected`. `keepsOld` renames the old
-   * one.
+   * Replaces the file atomically with the encrypted state `sealed`, and only if it still has the ID `expected`. With
+   * `keepsOld`, the previous file is kept under another name.
    */
   upload(host: string, sealed: Buffer, expected: string | undefined, keepsOld: boolean): Promise<void>
 }
 
-export interface Survey {
-  /** The states that the controller did not know. */
-  opened: Opened[]
+export interface StateSurvey {
+  /** The decrypted states that were new to this controller. */
+  opened: OpenedState[]
   /** Hosts whose file has another passphrase. */
   locked: string[]
   /** Hosts whose file is no state, or has the name of another cluster. */
   damaged: string[]
-  /** Hosts with the state of another cluster of this name than most hosts. Those states are not in `opened`. */
+  /**
+   * Hosts whose state belongs to a different cluster of the same name than that of most hosts. Such states are not in
+   * `opened`.
+   */
   foreign: string[]
 }
 
-export interface Surveying {
+export interface StateSurveyContext {
   cluster: string
   /** The number of nodes. */
   size: number
-  shelves: Pick<Shelves, 'download'>
+  shelves: Pick<StateFileTransfer, 'download'>
   vault: Pick<Vault, 'open'>
 }
 
 /**
- * Downloads and opens each state that is not among `known` and their ancestors. Corrects `held` if a host has received
- * another state meanwhile.
+ * Finds out which states the hosts have. Each state names its ancestors, the states that it has replaced, so only those
+ * that are neither `known` nor an ancestor of a known one are downloaded and decrypted. Updates `holdings` if a host
+ * has received another state meanwhile.
  */
 export async function survey(
-  { cluster, size, shelves, vault }: Surveying,
-  held: Holdings,
+  { cluster, size: nodeCount, shelves: transfer, vault }: StateSurveyContext,
+  holdings: StateIdsByHost,
   known: readonly Lineage[],
-): Promise<Survey> {
-  const opened: Opened[] = []
+): Promise<StateSurvey> {
+  const opened: OpenedState[] = []
   const unreadable = new Map<string | undefined, 'locked' | 'damaged'>()
   const isKnown = (id: string | undefined): boolean =>
-    id === undefined || [...known, ...opened].some((state) => includes(state, id))
+    id === undefined || [...known, ...opened].some((state) => isOrDescendsFrom(state, id))
   // Download the most common state first. It is usually the newest, and its ancestors then need no download.
-  const groups = [...Map.groupBy(held.keys(), (host) => held.get(host)).values()]
+  const groups = [...Map.groupBy(holdings.keys(), (host) => holdings.get(host)).values()]
   for (const host of groups.toSorted((one, other) => other.length - one.length).flat()) {
-    if (isKnown(held.get(host)) || unreadable.has(held.get(host))) continue
-    const sealed = await shelves.download(host)
-    held.set(host, digestOf(sealed))
+    if (isKnown(holdings.get(host)) || unreadable.has(holdings.get(host))) continue
+    const sealed = await transfer.download(host)
+    holdings.set(host, digestOf(sealed))
     const state = await vault.open(sealed)
     if (typeof state !== 'string' && state.cluster === cluster) opened.push(state)
     else unreadable.set(digestOf(sealed), state === 'locked' ? state : 'damaged')
   }
   const hostsWith = (verdict: 'locked' | 'damaged'): string[] =>
-    hostsHolding(held, (id) => !isKnown(id) && unreadable.get(id) === verdict)
-  const all = [...known, ...opened]
+    hostsHolding(holdings, (id) => !isKnown(id) && unreadable.get(id) === verdict)
+  const allStates = [...known, ...opened]
   const holdersOf = (states: readonly Lineage[]): string[] =>
-    hostsHolding(held, (id) => id !== undefined && states.some((state) => includes(state, id)))
-  // Without a majority, nothing is ignored, and the states of two clusters are a fork.
-  const own =
-    all
-      .map((one) => all.filter((other) => isSameCluster(one, other)))
-      .find((each) => holdersOf(each).length > size / 2) ?? all
+    hostsHolding(holdings, (id) => id !== undefined && states.some((state) => isOrDescendsFrom(state, id)))
+  // Two clusters may have the same name. Keep the states of the one that most hosts belong to. Without such a majority
+  // keep all, so that the caller sees conflicting states (a fork).
+  const ofThisCluster =
+    allStates
+      .map((one) => allStates.filter((other) => isOfSameCluster(one, other)))
+      .find((each) => holdersOf(each).length > nodeCount / 2) ?? allStates
   return {
-    opened: opened.filter((state) => own.includes(state)),
+    opened: opened.filter((state) => ofThisCluster.includes(state)),
     locked: hostsWith('locked'),
     damaged: hostsWith('damaged'),
-    foreign: holdersOf(opened).filter((host) => !holdersOf(own).includes(host)),
+    foreign: holdersOf(opened).filter((host) => !holdersOf(ofThisCluster).includes(host)),
   }
 }
 
 /**
- * A file with another passphrase may be the newest state. It is ignored only if a majority of all hosts (`size`) have a
- * state that can be decrypted.
+ * Throws if hosts have a file with another passphrase, as it may be the newest state. Such a file is ignored only if a
+ * majority of all hosts (`size`) have a state that can be decrypted.
  */
-export function refuseLocked({ locked, damaged }: Survey, held: Holdings, size: number): void {
-  const readable = [...held.values()].filter((id) => id !== undefined).length - locked.length - damaged.length
-  if (locked.length > 0 && readable <= size / 2) throw wrongPassphrase(`on ${locked.join(', ')}`)
+export function refuseLocked({ locked, damaged }: StateSurvey, holdings: StateIdsByHost, size: number): void {
+  const readable = [...holdings.values()].filter((id) => id !== undefined).length - locked.length - damaged.length
+  if (locked.length > 0 && readable <= size / 2) throw wrongStatePassphrase(`on ${locked.join(', ')}`)
 }
 
-export function wrongPassphrase(where: string): DeployError {
+export function wrongStatePassphrase(where: string): DeployError {
   return new DeployError({
     code: 'passphrase-wrong',
     message: `wrong passphrase: it does not open the shared state ${where}`,

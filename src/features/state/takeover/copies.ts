@@ -8,44 +8,58 @@ import { nameProblem } from '#inventory/names.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import { cleanLine } from '#ui/text.ts'
 import { digestOf, largestState } from '../files.ts'
-import type { Opened } from '../format/stored.ts'
+import type { OpenedState } from '../format/stored.ts'
 import type { Vault } from '../format/vault.ts'
-import { entryText, headsOf, isSameCluster } from '../history.ts'
-import { lifetimesIn, refuseOverlap, withSuccessors } from './lifetimes.ts'
+import { entryText, headsOf, isOfSameCluster } from '../history.ts'
+import { readLifetimes, refuseOverlap, withSuccessors } from './lifetimes.ts'
 import type { Takeover } from './session.ts'
 
+/**
+ * An off-site copy of the shared state, which is the encrypted archive of `pki/` and the inventory. One lies beside
+ * each backup. Like a Git commit, each state lists its ancestors, so states can replace each other or fork.
+ */
 interface Copy {
   path: string
-  /** The cluster and the time in the name of the file. Root on a host can choose both. */
+  /** The name of the cluster, from the file's name. Like `time`, it is not trusted, as root on a host can choose it. */
   of: string
   time: string
   /** The name of the backup beside it. */
   backup: string
 }
 
-/** Each file that does not open can cost a second of scrypt. */
-const mostFailures = 20
+/** Stop trying after this many files have failed to open, as each can cost a second of scrypt. */
+const maxFailures = 20
 
-/** Returns the newest state among the off-site copies in a directory, or among those of one etcd cluster and its successors. */
+/**
+ * Decrypts the off-site copies in a directory, and returns the newest state. With `clusterId`, only the copies of that
+ * etcd cluster and of those restored from it count. Asks the user if a newer copy may exist but does not open, or if
+ * the copies are of unrelated clusters.
+ */
 export async function newestCopy(
   { options, vault, ask, emit }: Pick<Takeover, 'options' | 'vault' | 'ask' | 'emit'>,
   folder: string,
   clusterId?: string,
-): Promise<Opened> {
-  const { copies, states } = statesIn(folder, options.cluster)
-  const lifetimes = await lifetimesIn(copies, states[0]?.of ?? '')
-  const chosen = clusterId === undefined ? undefined : withSuccessors(lifetimes, clusterId)
-  const wanted = states.filter(({ backup }) => chosen?.some(({ backups }) => backups.has(backup)) !== false)
-  const { opened, skipped } = await openCopies(wanted, vault)
-  // Serials compare only within one cluster.
+): Promise<OpenedState> {
+  const { copies: folderContents, states: stateFiles } = statesIn(folder, options.cluster)
+  // Each restore creates an etcd cluster with a new ID. A lifetime is the period in which one of them has served.
+  const lifetimes = await readLifetimes(folderContents, stateFiles[0]?.of ?? '')
+  const chosenLifetimes = clusterId === undefined ? undefined : withSuccessors(lifetimes, clusterId)
+  const candidates = stateFiles.filter(
+    ({ backup }) => chosenLifetimes?.some(({ backups }) => backups.has(backup)) !== false,
+  )
+  const { opened, skipped } = await openCopies(candidates, vault)
   const heads = headsOf(opened)
-  const [last] = heads.toSorted((one, other) => other.at.localeCompare(one.at))
-  const [newest, ...others] = heads.filter((state) => last !== undefined && isSameCluster(state, last))
-  const foreign = heads.filter((state) => state !== newest && !others.includes(state))
-  // Copies from before a change of the passphrase do not matter.
+  // `heads` are the states that no other one has replaced, in the order of their serial numbers. That order means
+  // nothing between unrelated clusters, so choose the cluster by time. Further heads of that cluster are a fork.
+  const [latestByTime] = heads.toSorted((one, other) => other.at.localeCompare(one.at))
+  const [newest, ...otherBranches] = heads.filter(
+    (state) => latestByTime !== undefined && isOfSameCluster(state, latestByTime),
+  )
+  const ofOtherClusters = heads.filter((state) => state !== newest && !otherBranches.includes(state))
+  // Report only unreadable copies that may be newer. Older ones may simply predate a change of the passphrase.
   const unread = skipped.filter(({ time, isFirst }) => isFirst || newest === undefined || time > newest.at)
   const answered = unread
-    .slice(0, mostFailures)
+    .slice(0, maxFailures)
     .map(({ path, why }) => `${cleanLine(basename(path))} ${why}`)
     .join('\n')
   if (newest === undefined)
@@ -56,8 +70,9 @@ export async function newestCopy(
       next: 'use the passphrase that the cluster had when the copies were made',
       exitCode: exitCode.usage,
     })
-  const own = lifetimes.find(({ backups }) => backups.has(newest.backup)) ?? lifetimes[0]
-  if (chosen === undefined && own !== undefined) refuseOverlap(lifetimes, own)
+  const lifetimeOfNewest = lifetimes.find(({ backups }) => backups.has(newest.backup)) ?? lifetimes[0]
+  // Without `--cluster-id`, refuse if two etcd clusters have served at the same time, as the user must then choose.
+  if (chosenLifetimes === undefined && lifetimeOfNewest !== undefined) refuseOverlap(lifetimes, lifetimeOfNewest)
   if (unread.length > 0) {
     const message = `the newest copies do not open; the next one is ${entryText(newest)}`
     const refusal = refusedError({
@@ -68,9 +83,9 @@ export async function newestCopy(
     await confirmedOr(ask, { question: `${answered}\nUse ${entryText(newest)} instead?`, flag: '--yes' }, refusal)
     emit({ type: 'warning', message })
   }
-  if (foreign.length > 0) {
+  if (ofOtherClusters.length > 0) {
     const message = `the copies are of several clusters with the name ${newest.cluster}; the last one has ${entryText(newest)}`
-    const earlier = foreign.map((state) => `an earlier cluster has ${entryText(state)}`).join('\n')
+    const earlier = ofOtherClusters.map((state) => `an earlier cluster has ${entryText(state)}`).join('\n')
     const next = ['to use the last one, add --yes', 'for another, put only its copies into a directory']
     await confirmedOr(
       ask,
@@ -79,7 +94,7 @@ export async function newestCopy(
     )
     emit({ type: 'warning', code: 'state-foreign', message })
   }
-  for (const other of others)
+  for (const other of otherBranches)
     emit({
       type: 'warning',
       message: `the copies have a fork: ${entryText(other)} is not used, so repeat its revocations`,
@@ -89,51 +104,54 @@ export async function newestCopy(
 
 const otherPassphrase = 'has another passphrase'
 
-type OpenedCopy = Opened & Pick<Copy, 'backup'>
+type OpenedCopy = OpenedState & Pick<Copy, 'backup'>
 
-/** `isFirst`: no copy with a later name has opened. */
+/** A copy that did not open. `isFirst` says that none with a later time in its name has opened. */
 type Skipped = Copy & { why: string; isFirst: boolean }
 
 /**
- * Reads all copies, because one host could give the latest names to many old copies. Decrypts only the copies that no
- * decrypted state has replaced.
+ * Decrypts the copies, except those that a decrypted state has replaced. It does not stop at the first that opens,
+ * because a compromised host could have given the latest times to old copies.
  */
 async function openCopies(
   copies: readonly Copy[],
   vault: Vault,
 ): Promise<{ opened: OpenedCopy[]; skipped: Skipped[] }> {
   const opened: OpenedCopy[] = []
-  const known = new Set<string>()
+  const coveredIds = new Set<string>()
   const skipped = new Map<string, Skipped>()
   for (const copy of copies) {
     const stats = statSync(copy.path, { throwIfNoEntry: false })
     const sealed = stats?.isFile() === true && stats.size <= largestState ? readFileSync(copy.path) : Buffer.alloc(0)
     const id = digestOf(sealed)
-    if (known.has(id) || skipped.has(id)) continue
-    const state = skipped.size < mostFailures ? await vault.open(sealed) : 'untried'
+    if (coveredIds.has(id) || skipped.has(id)) continue
+    const state = skipped.size < maxFailures ? await vault.open(sealed) : 'untried'
     if (typeof state !== 'string' && state.cluster === copy.of) {
       opened.push({ ...state, backup: copy.backup })
-      for (const each of [state, ...state.history]) known.add(each.id)
+      for (const each of [state, ...state.history]) coveredIds.add(each.id)
     } else {
       const why = typeof state === 'string' ? reasons[state] : `is of the cluster ${state.cluster}`
       skipped.set(id, { ...copy, why, isFirst: opened.length === 0 })
     }
   }
-  return { opened, skipped: [...skipped].flatMap(([id, each]) => (known.has(id) ? [] : [each])) }
+  return { opened, skipped: [...skipped].flatMap(([id, each]) => (coveredIds.has(id) ? [] : [each])) }
 }
 
 const reasons = { locked: otherPassphrase, damaged: 'is damaged', untried: 'was not tried, after so many failures' }
 
-/** The backup job names them `CLUSTER-TIME-NODE.state.age`. Returns the newest first. */
+/**
+ * Lists the backups in the directory (`copies`), and the state files of one cluster among them, the newest first. The
+ * backup job names those `CLUSTER-TIME-NODE.state.age`.
+ */
 function statesIn(folder: string, cluster: string | undefined): { copies: Copies; states: Copy[] } {
   if (statSync(folder, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw usageError(`${folder} is not a directory`, 'name the directory with the off-site copies')
   const copies = copiesIn(folder)
   const states = (copies?.files ?? []).flatMap((path) => {
-    const [, of, backup = '', time] =
+    const [, clusterName, backup = '', time] =
       /^([^.].*)-((\d{4}-\d\d-\d\dT[\d-]{8}Z)-.+)\.state\.age$/.exec(basename(path)) ?? []
-    if (of === undefined || time === undefined || nameProblem(of) !== undefined) return []
-    return [{ path, of, backup, time: time.replace(/-(\d\d)-(\d\d)Z$/, ':$1:$2Z') }]
+    if (clusterName === undefined || time === undefined || nameProblem(clusterName) !== undefined) return []
+    return [{ path, of: clusterName, backup, time: time.replace(/-(\d\d)-(\d\d)Z$/, ':$1:$2Z') }]
   })
   if (copies === undefined || states.length === 0)
     throw new DeployError({
@@ -151,6 +169,6 @@ function statesIn(folder: string, cluster: string | undefined): { copies: Copies
       `${folder} has the states of: ${clusters.slice(0, 20).join(', ')}`,
       'choose one with --cluster NAME',
     )
-  const own = states.filter(({ of }) => of === (cluster ?? of))
-  return { copies, states: own.toSorted((one, other) => other.time.localeCompare(one.time)) }
+  const ofThisCluster = states.filter(({ of }) => of === (cluster ?? of))
+  return { copies, states: ofThisCluster.toSorted((one, other) => other.time.localeCompare(one.time)) }
 }

@@ -4,8 +4,10 @@ import { journalInFiles } from '#features/journal/api.ts'
 import { copiedBackups, type Copies } from '#features/past/api.ts'
 import { countText } from '#ui/units.ts'
 
-/** The time in which one etcd cluster has served, as far as its off-site copies show. Each restore forms a new one. */
-export interface Lifetime {
+/**
+ * The period in which one etcd cluster has served, as far as its off-site copies show. Each restore begins a new one.
+ */
+export interface ClusterLifetime {
   clusterId: string
   firstMs: number
   lastMs: number
@@ -13,12 +15,13 @@ export interface Lifetime {
   backups: ReadonlySet<string>
 }
 
-/** Returns the latest first. */
-export async function lifetimesIn(copies: Copies, name: string): Promise<Lifetime[]> {
+/** The lifetime of each etcd cluster among the copies, the latest first. */
+export async function readLifetimes(copies: Copies, name: string): Promise<ClusterLifetime[]> {
+  // The ID '0' stands for a backup whose cluster is unknown.
   const described = copiedBackups({ name }, copies).filter(({ clusterId }) => clusterId !== '0')
-  const lifetimes: Lifetime[] = []
+  const lifetimes: ClusterLifetime[] = []
   for (const [clusterId, backups] of Map.groupBy(described, (backup) => backup.clusterId)) {
-    // The restore warns of damaged segments.
+    // Ignore damaged segments here, as the restore warns of them later.
     const { segments } = await journalInFiles(copies.files, clusterId, () => {})
     const times = [...backups.map(({ time }) => Date.parse(time)), ...segments.map(({ toMs }) => toMs)]
     lifetimes.push({
@@ -31,19 +34,22 @@ export async function lifetimesIn(copies: Copies, name: string): Promise<Lifetim
   return lifetimes.toSorted((one, other) => other.lastMs - one.lastMs)
 }
 
-/** The states of the clusters that followed this one count too, as they have the later revocations. */
-export function withSuccessors(all: readonly Lifetime[], clusterId: string): Lifetime[] {
-  const found = all.find((each) => each.clusterId === clusterId.toLowerCase())
-  if (found !== undefined) return all.filter((each) => each === found || each.firstMs > found.lastMs)
+/**
+ * The cluster with this ID and those that came after it. The states of the later ones count, as they have later
+ * revocations.
+ */
+export function withSuccessors(all: readonly ClusterLifetime[], clusterId: string): ClusterLifetime[] {
+  const matching = all.find((each) => each.clusterId === clusterId.toLowerCase())
+  if (matching !== undefined) return all.filter((each) => each === matching || each.firstMs > matching.lastMs)
   throw usageError(`there is no backup of a cluster with the ID ${clusterId}`, all.map(choiceText))
 }
 
 /**
- * A drill continues the state of production, so its state is the newest, although production has served on. The copies
- * cannot show which of the two is wanted.
+ * Refuses if another cluster was serving at the same time as the selected one, so that the user must choose. After a
+ * restore drill, for example, the drill's state is the newest although production has kept running.
  */
-export function refuseOverlap(all: readonly Lifetime[], own: Lifetime): void {
-  const rivals = all.filter((each) => each === own || each.lastMs > own.firstMs)
+export function refuseOverlap(all: readonly ClusterLifetime[], selectedLifetime: ClusterLifetime): void {
+  const rivals = all.filter((each) => each === selectedLifetime || each.lastMs > selectedLifetime.firstMs)
   if (rivals.length === 1) return
   throw refusedError({
     code: 'clusters-overlap',
@@ -52,6 +58,6 @@ export function refuseOverlap(all: readonly Lifetime[], own: Lifetime): void {
   })
 }
 
-function choiceText({ clusterId, firstMs, lastMs, backups }: Lifetime): string {
+function choiceText({ clusterId, firstMs, lastMs, backups }: ClusterLifetime): string {
   return `add --cluster-id ${clusterId} for the cluster with copies from ${timeText(firstMs)} to ${timeText(lastMs)} (${countText(backups.size, 'backup')})`
 }

@@ -7,7 +7,7 @@ import { cleanLine } from '#ui/text.ts'
 import { bytesText, countText, validityText } from '#ui/units.ts'
 import type { ClusterStatus } from '../model.ts'
 import { headline } from './status-headline.ts'
-import type { Shown } from './status-table.ts'
+import type { StatusDisplay } from './status-table.ts'
 
 /** The result of `status` for one of several inventories. */
 export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } | { error: ErrorJson })
@@ -15,18 +15,20 @@ export type ClusterAnswer = { inventory: string } & ({ status: ClusterStatus } |
 /** Shows several clusters in one table, followed by a line for each that has a problem or could not be read. */
 export function clustersText(
   answers: readonly ClusterAnswer[],
-  { colors, columns }: Shown,
+  { colors, columns }: StatusDisplay,
   sections: readonly StatusSection[],
 ): string {
   const rows = answers.flatMap((answer) =>
     'status' in answer ? [allColumns.map(({ cell }) => cell(answer.status, colors, sections))] : [],
   )
-  const wrong = answers.flatMap((answer) => wrongLine(answer, colors, sections))
+  const problemLines = answers.flatMap((answer) => problemLine(answer, colors, sections))
   const count = countText(answers.length, 'cluster')
   const summary =
-    wrong.length === 0 ? [`${colors.green('✔')} ${count}, no problems`] : [`${count}, ${wrong.length} with problems:`]
+    problemLines.length === 0
+      ? [`${colors.green('✔')} ${count}, no problems`]
+      : [`${count}, ${problemLines.length} with problems:`]
   const overview = rows.length === 0 ? [] : [table(allColumns, rows, { colors, maxWidth: columns }), '']
-  return [...overview, ...summary, ...wrong].join('\n')
+  return [...overview, ...summary, ...problemLines].join('\n')
 }
 
 const none = '–'
@@ -59,10 +61,10 @@ function databaseText(members: ClusterStatus['members']): string {
 function certificatesCell(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): Cell {
   const others = sections.flatMap((section) => section.certsColumn?.(status) ?? [])
   const all = [...status.members.flatMap(({ certificates }) => certificates), ...others]
-  const ends = all.flatMap(({ notAfter }) => notAfter ?? [])
-  if (ends.length === 0) return none
+  const expiries = all.flatMap(({ notAfter }) => notAfter ?? [])
+  if (expiries.length === 0) return none
   return {
-    text: validityText(ends, status.time),
+    text: validityText(expiries, status.time),
     style: others.some(({ isDue }) => isDue) ? colors.yellow : (plain) => plain,
   }
 }
@@ -75,7 +77,7 @@ function driftCell({ drift, members }: ClusterStatus, colors: Colors): Cell {
   return hosts === 0 ? none : { text: countText(hosts, 'host'), style: colors.yellow }
 }
 
-function wrongLine(answer: ClusterAnswer, colors: Colors, sections: readonly StatusSection[]): string[] {
+function problemLine(answer: ClusterAnswer, colors: Colors, sections: readonly StatusSection[]): string[] {
   const { inventory } = answer
   const more = colors.dim(cleanLine(`(${suggestAsIs`status ${inventory}`})`))
   if ('error' in answer)

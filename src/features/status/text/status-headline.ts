@@ -1,5 +1,5 @@
 import { suggest } from '#base/suggest.ts'
-import { sidesText } from '#observe/sides.ts'
+import { partitionsText } from '#observe/partitions.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -11,13 +11,15 @@ export function headline(status: ClusterStatus, colors: Colors, sections: readon
   const { cluster, deployed, drift, quorum, members, exitCode, operation } = status
   const mark = exitCode === 0 ? colors.green('✔') : exitCode === 1 ? colors.red('✖') : colors.yellow('±')
   const name = colors.bold(cleanLine(cluster))
-  if (status.sides !== undefined) return `${mark} ${name}: ${colors.red(sidesText(status.sides))}`
+  // `sides` is set if the hosts have split into several clusters.
+  if (status.sides !== undefined) return `${mark} ${name}: ${colors.red(partitionsText(status.sides))}`
   if (!deployed && members.every(({ health }) => health === 'stopped')) {
     if (operation === null)
-      return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : next(status, sections)}`
+      return `${mark} ${name}: not deployed yet${drift.refused.length > 0 ? '' : firstStepAdvice(status, sections)}`
     const state = operation.runBy === undefined ? 'unfinished' : 'in progress'
     return `${mark} ${name}: no member runs, as ${cleanLine(operation.name)} is ${state}`
   }
+  // `survives` is the number of further failures that the cluster tolerates. It is negative without quorum.
   const { healthy, needed, voters, survives } = quorum
   const unseen = members.filter(({ health }) => health === 'unreachable').length
   // Members on unreachable hosts may still vote, unless a reachable member reports that it has lost quorum.
@@ -26,16 +28,17 @@ export function headline(status: ClusterStatus, colors: Colors, sections: readon
     return `${mark} ${name}: ${colors.red(`quorum is unknown: ${needed} of ${voters} needed, ${healthy} healthy, ${unseen} not reached`)}`
   if (survives < 0)
     return `${mark} ${name}: ${colors.red(`quorum is lost: ${needed} of ${voters} needed, ${healthy} healthy`)}`
-  const left = survives === 0 ? 'survives no further failure' : `survives ${countText(survives, 'more failure')}`
-  return `${mark} ${name}: ${who(status, colors)}; ${survives === 0 && voters > 1 ? colors.yellow(left) : left}`
+  const toleranceText =
+    survives === 0 ? 'survives no further failure' : `survives ${countText(survives, 'more failure')}`
+  return `${mark} ${name}: ${membersText(status, colors)}; ${survives === 0 && voters > 1 ? colors.yellow(toleranceText) : toleranceText}`
 }
 
-function next(status: ClusterStatus, sections: readonly StatusSection[]): string {
+function firstStepAdvice(status: ClusterStatus, sections: readonly StatusSection[]): string {
   const [advice = `run ${suggest`up`}`] = sections.flatMap((section) => section.insteadOfUp?.(status) ?? [])
   return `; ${advice}`
 }
 
-function who(status: ClusterStatus, colors: Colors): string {
+function membersText(status: ClusterStatus, colors: Colors): string {
   const { quorum, members, alarms } = status
   const { healthy, voters } = quorum
   const learners = members.filter(({ role }) => role === 'learner').length
@@ -47,30 +50,31 @@ function who(status: ClusterStatus, colors: Colors): string {
     ...(learners === 0 ? [] : [countText(learners, 'learner')]),
   ].join(', ')
   const { verdict = 'equal', message = '' } = status.integrity ?? {}
-  const wrong = [...wrongBesides(status), ...(verdict === 'equal' ? [] : [message])]
-  return wrong.length === 0 ? counts : `${counts}, but ${colors.red(cleanLine(wrong.join(', ')))}`
+  const problems = [...otherProblems(status), ...(verdict === 'equal' ? [] : [message])]
+  return problems.length === 0 ? counts : `${counts}, but ${colors.red(cleanLine(problems.join(', ')))}`
 }
 
 const loginCodes = new Set<unknown>(['root-password-wrong', 'root-password-missing', 'auth-without-certificate'])
 
 /** Lists the problems that the count of healthy voters does not show. */
-function wrongBesides({ quorum, members, alarms: all, brokenLinks, warnings }: ClusterStatus): string[] {
-  const ofMembers = members.flatMap(({ alarms: own }) => own ?? [])
+function otherProblems({ quorum, members, alarms: all, brokenLinks, warnings }: ClusterStatus): string[] {
+  const ofMembers = members.flatMap(({ alarms: memberAlarms }) => memberAlarms ?? [])
   const alarms = [...new Set([...ofMembers, ...(all ?? [])].map(({ kind }) => kind))]
-  const alarmed = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
-  if (warnings.some(({ code }) => loginCodes.has(code))) alarmed.push('etcd-deploy cannot log in')
+  const clusterProblems = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
+  if (warnings.some(({ code }) => loginCodes.has(code))) clusterProblems.push('etcd-deploy cannot log in')
   const deleted = members.flatMap(({ name, dataDeleted }) => (dataDeleted === true ? name : []))
   if (deleted.length > 0)
-    alarmed.push(
+    clusterProblems.push(
       `${deleted.length === members.length ? 'no member could' : `${deleted.join(', ')} could not`} start again (data deleted)`,
     )
-  if (quorum.healthy < quorum.voters) return alarmed
+  // The headline already shows that a voter is unhealthy, which usually explains the remaining problems.
+  if (quorum.healthy < quorum.voters) return clusterProblems
   const others = members.filter(({ health }) => health !== 'healthy' && health !== 'alarm')
   const unread = members.filter(({ health, inInventory, hostReached }) => {
     return health === 'healthy' && inInventory && !hostReached
   })
   return [
-    ...alarmed,
+    ...clusterProblems,
     ...others.map(({ name, health }) => `${name} is ${health}`),
     ...(unread.length === 0
       ? []

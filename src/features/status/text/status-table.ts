@@ -12,7 +12,10 @@ interface MemberColumn extends Column {
  * Shows a row for each member. On narrow terminals the IDs are below the table, and on very narrow ones the members are
  * listed as records.
  */
-export function statusTable({ members, time }: ClusterStatus, { colors, columns }: Shown): string {
+export function statusTable(
+  { members, time }: ClusterStatus,
+  { colors, columns: terminalWidth }: StatusDisplay,
+): string {
   const render = (chosen: readonly MemberColumn[], maxWidth: number): string => {
     const rows = members.map((member) =>
       chosen
@@ -22,17 +25,21 @@ export function statusTable({ members, time }: ClusterStatus, { colors, columns 
     return table(chosen, rows, { colors, maxWidth })
   }
   const withoutIds = allColumns.filter(({ title }) => title !== 'ID')
-  const narrow = render(withoutIds, Infinity)
-  if (widest(render(allColumns, Infinity)) <= columns || widest(narrow) > columns) return render(allColumns, columns)
+  const tableWithoutIds = render(withoutIds, Infinity)
+  // Moving the IDs helps only if the table is too wide with them, and fits without them.
+  if (widest(render(allColumns, Infinity)) <= terminalWidth || widest(tableWithoutIds) > terminalWidth)
+    return render(allColumns, terminalWidth)
   const ids = members.flatMap(({ name, id }) => (id === null ? [] : [`${cleanLine(name)} ${id}`]))
-  return `${narrow}\n${colors.dim(`ids: ${ids.join(', ')}`)}`
+  return `${tableWithoutIds}\n${colors.dim(`ids: ${ids.join(', ')}`)}`
 }
 
-export interface Shown {
+export interface StatusDisplay {
   colors: Colors
   /** The width of the terminal. */
   columns: number
 }
+
+const nearlyFullPercent = 80
 
 const none = '–'
 
@@ -61,18 +68,19 @@ function styleOf(health: Health, colors: Colors): (text: string) => string {
 
 /** Shows the used part and the size of the file, such as `20.5/25.0 KiB`. */
 function usedText({ sizeBytes, inUseBytes }: NonNullable<MemberStatus['db']>): string {
-  const whole = bytesText(sizeBytes)
-  if (inUseBytes === null) return whole
+  const sizeText = bytesText(sizeBytes)
+  if (inUseBytes === null) return sizeText
   const [used = '', unit = ''] = bytesText(inUseBytes).split(' ')
-  return whole.endsWith(` ${unit}`) ? `${used}/${whole}` : `${used} ${unit}/${whole}`
+  return sizeText.endsWith(` ${unit}`) ? `${used}/${sizeText}` : `${used} ${unit}/${sizeText}`
 }
 
 /** Uses the size of the file, because etcd compares that with the quota. */
 function quotaCell(db: MemberStatus['db'], colors: Colors): Cell {
   if (db === null || db.quotaBytes === null) return none
   const share = (db.sizeBytes / db.quotaBytes) * 100
+  // Show a decimal only while the rounded value is below 10.
   const text = `${share < 9.95 ? share.toFixed(1) : Math.round(share)}%`
-  return { text, style: share >= 80 ? colors.red : (plain) => plain }
+  return { text, style: share >= nearlyFullPercent ? colors.red : (plain) => plain }
 }
 
 function linksCell(member: MemberStatus, colors: Colors): Cell {
@@ -87,15 +95,16 @@ function linksCell(member: MemberStatus, colors: Colors): Cell {
 function certificatesCell(member: MemberStatus, colors: Colors, now: string): Cell {
   const { certificates } = member
   if (certificates.length === 0) return none
+  // Count only the certificates that a port has presented, not those that were merely read from disk.
   const served = certificates.filter(({ seen }) => seen === 'served')
   if (served.length === 0) return runs(member) ? 'not seen' : none
-  const least = Math.min(...served.map(({ daysLeft }) => daysLeft ?? 0))
+  const fewestDaysLeft = Math.min(...served.map(({ daysLeft }) => daysLeft ?? 0))
   const isDue = served.some(({ due }) => due)
   const text = validityText(
     served.map(({ notAfter }) => notAfter ?? now),
     now,
   )
-  return { text, style: least < 0 ? colors.red : isDue ? colors.yellow : (plain) => plain }
+  return { text, style: fewestDaysLeft < 0 ? colors.red : isDue ? colors.yellow : (plain) => plain }
 }
 
 function runs({ health }: MemberStatus): boolean {

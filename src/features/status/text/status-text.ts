@@ -2,7 +2,7 @@ import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
 import { hashesText } from '#observe/integrity/hashes-text.ts'
 import { linkAdvice } from '#preflight/link-advice.ts'
-import { claimCaution, claimRemoval } from '#preflight/unfinished.ts'
+import { unverifiedRecordCaution, unverifiedRecordRemoval } from '#preflight/unfinished.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
@@ -10,16 +10,19 @@ import { adviceLines, cleanLine } from '#ui/text.ts'
 import { bytesText, countText, expiryText } from '#ui/units.ts'
 import type { ClusterStatus, MemberStatus } from '../model.ts'
 import { headline } from './status-headline.ts'
-import { statusTable, type Shown } from './status-table.ts'
+import { statusTable, type StatusDisplay } from './status-table.ts'
 
-/** Formats the status: a headline, a table, then a line for each problem. */
-export function statusText(status: ClusterStatus, shown: Shown, sections: readonly StatusSection[]): string {
+/**
+ * Formats the output of `status`: a headline, a table, then a line for each problem. `sections` add the lines of
+ * features such as backups.
+ */
+export function statusText(status: ClusterStatus, shown: StatusDisplay, sections: readonly StatusSection[]): string {
   const { colors } = shown
   const summaries = sections.flatMap((section) => section.summary?.(status) ?? []).map((text) => colors.dim(text))
   const blocks = [
-    [headline(status, colors, sections), facts(status, colors), ...summaries],
+    [headline(status, colors, sections), factsLine(status, colors), ...summaries],
     [statusTable(status, shown)],
-    [...troubles(status, colors), ...operationLines(status, colors)],
+    [...troubleSection(status, colors), ...operationLines(status, colors)],
     integrityLines(status, colors),
     driftLines(status, colors),
     [...sections.flatMap((section) => section.lines(status, colors)), ...warningLines(status, colors)],
@@ -34,10 +37,15 @@ export function statusText(status: ClusterStatus, shown: Shown, sections: readon
 /** The lines below the table that name problems, without the warnings. */
 export function problemLines(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): string[] {
   const ofSections = sections.flatMap((section) => section.lines(status, colors))
-  return [...troubles(status, colors), ...operationLines(status, colors), ...driftLines(status, colors), ...ofSections]
+  return [
+    ...troubleSection(status, colors),
+    ...operationLines(status, colors),
+    ...driftLines(status, colors),
+    ...ofSections,
+  ]
 }
 
-function facts({ members, raftTerm, revision, clusterId }: ClusterStatus, colors: Colors): string {
+function factsLine({ members, raftTerm, revision, clusterId }: ClusterStatus, colors: Colors): string {
   const versions = [...new Set(members.flatMap(({ version }) => version ?? []))]
   const quotas = [...new Set(members.flatMap(({ db }) => db?.quotaBytes ?? []))]
   const known = [
@@ -50,25 +58,25 @@ function facts({ members, raftTerm, revision, clusterId }: ClusterStatus, colors
   return colors.dim(cleanLine(known.join(' · ')))
 }
 
-function troubles(status: ClusterStatus, colors: Colors): string[] {
+function troubleSection(status: ClusterStatus, colors: Colors): string[] {
   const { members, alarms, raftTerm, deployed, brokenLinks } = status
   if (!deployed && members.every(({ health }) => health === 'stopped')) return []
   const alarmLines = (host: string | null, active: MemberStatus['alarms']): string[] =>
     (active ?? []).flatMap(({ kind, message, next }) => [
       markedLine('✖', host, `alarm ${kind}: ${message}`, colors),
-      ...steps(next),
+      ...numberedSteps(next),
     ])
-  const lines = members.flatMap((member) => {
+  const memberLines = members.flatMap((member) => {
     const { name, health, next, raft } = member
     const isBehind = raft !== null && raft.term !== raftTerm
     return [
-      ...(member.trouble === null || health === 'alarm' ? [] : [trouble(member, colors), ...steps(next)]),
+      ...(member.trouble === null || health === 'alarm' ? [] : [trouble(member, colors), ...numberedSteps(next)]),
       ...alarmLines(name, member.alarms),
       ...(isBehind ? [markedLine('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
     ]
   })
   const ofNoMember = (alarms ?? []).filter(({ member }) => member === null)
-  const links = brokenLinks.map(({ from, to, otherWay }) => {
+  const linkLines = brokenLinks.map(({ from, to, otherWay }) => {
     const other =
       otherWay === true
         ? `; ${to} reaches ${from}: the link is one-way, which /health does not show`
@@ -77,13 +85,19 @@ function troubles(status: ClusterStatus, colors: Colors): string[] {
           : ''
     return markedLine('✖', from, `does not reach the peer port of ${to}${other}`, colors)
   })
-  const found = [...alarmLines(null, ofNoMember), ...lines, ...links, ...brokenLinkLines(status, colors)]
-  const guide = lostHostLines(status, colors)
-  // Without quorum the cluster is down, so the way out comes first.
-  return status.quorum.survives < 0 ? [...guide, ...found] : [...found, ...guide]
+  const troubleLines = [
+    ...alarmLines(null, ofNoMember),
+    ...memberLines,
+    ...linkLines,
+    ...linkRepairLines(status, colors),
+  ]
+  const lostHostAdvice = lostHostLines(status, colors)
+  // `survives` counts the further failures that the quorum survives. Below 0 the cluster is down, so the way out comes
+  // first.
+  return status.quorum.survives < 0 ? [...lostHostAdvice, ...troubleLines] : [...troubleLines, ...lostHostAdvice]
 }
 
-function brokenLinkLines({ quorum: { critical }, brokenLinks }: ClusterStatus, colors: Colors): string[] {
+function linkRepairLines({ quorum: { critical }, brokenLinks }: ClusterStatus, colors: Colors): string[] {
   const repair = `    ${linkAdvice()}`
   if (critical === undefined) return brokenLinks.length === 0 ? [] : [repair]
   const message = `the cluster does not survive the loss of ${critical.join(' or ')}, as the others do not reach each other`
@@ -92,9 +106,11 @@ function brokenLinkLines({ quorum: { critical }, brokenLinks }: ClusterStatus, c
 
 /** Points to the guide for permanently lost hosts, because the advice for each host assumes that it will return. */
 function lostHostLines({ quorum, members }: ClusterStatus, colors: Colors): string[] {
-  const has = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
+  const anyMemberIs = (wanted: MemberStatus['health']): boolean => members.some(({ health }) => health === wanted)
   const hasQuorum = quorum.survives >= 0
-  if (!has('unreachable') || !(hasQuorum || has('unhealthy'))) return []
+  // Without quorum, point to the guide only if a running member is unhealthy too. Otherwise the quorum may be intact:
+  // hosts that we cannot reach may still vote.
+  if (!anyMemberIs('unreachable') || !(hasQuorum || anyMemberIs('unhealthy'))) return []
   const guide = hasQuorum
     ? `"A member is down" in ${manual('docs/emergencies.md')}`
     : `"Quorum is lost" in ${manual('docs/emergencies.md')}`
@@ -106,10 +122,10 @@ function integrityLines({ integrity }: ClusterStatus, colors: Colors): string[] 
   const { verdict, message, revision, next } = integrity
   if (verdict === 'equal') return [`${colors.green('✔')} ${message} at revision ${revision}`]
   const hashes = `hashes at revision ${revision}: ${hashesText(integrity)}`
-  return [markedLine('✖', null, message, colors), `    ${colors.dim(cleanLine(hashes))}`, ...steps(next)]
+  return [markedLine('✖', null, message, colors), `    ${colors.dim(cleanLine(hashes))}`, ...numberedSteps(next)]
 }
 
-function steps(next: readonly string[]): string[] {
+function numberedSteps(next: readonly string[]): string[] {
   return next.flatMap((step, index) =>
     adviceLines([step]).map((line, row) => `    ${row === 0 ? `${index + 1}.` : '  '} ${line}`),
   )
@@ -122,40 +138,43 @@ function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): 
 
 function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
   if (operation === null) return []
+  // `claimed`: only hosts have the record of this operation, so root on one of them may have invented it. `stands`
+  // describes its current stage.
   const { name, finish, abort, since, controller, seenOn, stands, runBy, claimed } = operation
-  const begun = [
+  const originParts = [
     since && `since ${since}`,
     controller && `by ${controller}`,
     `${claimed ? 'claimed by' : 'seen on'} ${seenOn.join(', ')}`,
   ]
   const kind = runBy === undefined ? 'unfinished operation' : 'operation in progress'
   const about = [
-    markedLine('!', null, `${kind}: ${name} (${begun.filter((part) => part !== '').join(', ')})`, colors),
+    markedLine('!', null, `${kind}: ${name} (${originParts.filter((part) => part !== '').join(', ')})`, colors),
     ...(stands === null ? [] : [`    ${cleanLine(stands)}`]),
   ]
   if (runBy !== undefined) return [...about, `    wait until this run has ended: ${cleanLine(runBy)}`]
   return [
     ...about,
-    ...(claimed ? [`    ${claimCaution}`] : []),
+    ...(claimed ? [`    ${unverifiedRecordCaution}`] : []),
     ...(finish === '' ? [] : [`    finish it: ${cleanLine(finish)}`]),
     ...(abort === null ? [] : [`    or cancel it, if that is still possible: ${cleanLine(abort)}`]),
-    ...(claimed ? [`    ${claimRemoval}`] : []),
+    ...(claimed ? [`    ${unverifiedRecordRemoval}`] : []),
   ]
 }
 
+/** Lists the drift: the differences between the hosts and the inventory, which `up` would remove. */
 function driftLines({ drift, deployed, operation, members }: ClusterStatus, colors: Colors): string[] {
   // An unfinished operation explains the differences, and `up` would refuse to run.
   const changes = operation === null ? drift.changes : []
   const hosts = countText(new Set(changes.map(({ host }) => host)).size, 'host')
   const more = deployed ? '' : ', because nothing is deployed yet'
-  const drifted = members.some(({ inInventory, hostReached }) => inInventory && !hostReached)
+  const heading = members.some(({ inInventory, hostReached }) => inInventory && !hostReached)
     ? `drift on ${hosts}${more}`
     : `drift: up would change ${hosts}${more} (${suggest`plan`} shows how)`
   // Show the same change of several hosts only once.
   const alike = Map.groupBy(changes, ({ what, why, restarts }) => JSON.stringify([what, why, restarts]))
   return [
     ...refusalLines(drift.refused, colors),
-    ...(changes.length === 0 ? [] : [markedLine('±', null, drifted, colors)]),
+    ...(changes.length === 0 ? [] : [markedLine('±', null, heading, colors)]),
     ...(deployed ? [...alike.values()] : []).flatMap((same) => {
       const [first] = same
       if (first === undefined) return []

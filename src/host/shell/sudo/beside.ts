@@ -6,20 +6,24 @@ import { loginLine, readingShell, remoteCommand, sudoCommand, type Escalation } 
  * through a named pipe between the shell of the SSH user and that of root: the files that a script installs, or the
  * script's stdout.
  */
-export type Beside = 'files' | 'output'
+export type SudoBypass = 'files' | 'output'
 
 /**
- * Returns the command that starts a shell as root, and the relay script to send to it first, if private content
- * bypasses sudo. `waitsUntilReady`: the script is sent only after the ready line.
+ * Returns the command that starts a shell as root. If private content must bypass sudo, the command starts a shell of
+ * the SSH user instead, and `relay` is the script to send to it first, which then runs sudo.
+ *
+ * Root's shell can print a "ready line" with `token` once it has started. `waitsUntilReady` says that the caller waits
+ * for this line before it sends root's script.
  */
 export function rootShell(
   escalation: Escalation,
   token: string,
-  beside: Beside | undefined,
+  beside: SudoBypass | undefined,
   waitsUntilReady: boolean,
 ): { command: string; relay?: Buffer } {
   if (beside === undefined || escalation.kind === 'none') return { command: remoteCommand(escalation, token) }
-  // Root's output does not pass through sudo, so it could overtake the ready line
+  // With 'output', root's stdout bypasses sudo and could overtake the ready line. Print that line only if it is
+  // awaited.
   const announces = beside === 'files' || waitsUntilReady || escalation.kind === 'sudo-password'
   return {
     command: `exec ${readingShell(undefined)}`,
@@ -35,7 +39,7 @@ function composeRelay(
   escalation: Exclude<Escalation, { kind: 'none' }>,
   token: string,
   announces: boolean,
-  beside: Beside,
+  beside: SudoBypass,
 ): Buffer {
   const text = Buffer.from(
     relay
@@ -58,7 +62,7 @@ export function scriptFrame(script: Buffer): Buffer {
 }
 
 /** Opens the named pipe at the beginning of root's script. The relay has set `ed_pipe`. */
-export const takePipe: Record<Beside, string> = {
+export const takePipe: Record<SudoBypass, string> = {
   files: takePipeAs('exec 4<>"$ed_pipe" 3<"$ed_pipe" 4<&- </dev/null'),
   // After the line `taken`, the relay knows that the pipe has a writer, and reads until that writer closes it.
   output: takePipeAs('exec 4<>"$ed_pipe" 3</dev/null </dev/null >"$ed_pipe" 4<&-; echo taken'),

@@ -1,17 +1,21 @@
 import { DeployError, type Headline } from '#base/errors.ts'
-import type { Attempt } from '../failures.ts'
+import type { CommandAttempt } from '../failures.ts'
 import type { Ending } from '../process.ts'
 
-/** sudo asks for a password. It also does so if no rule allows our shell, so its list of rules has to be read. */
+/**
+ * sudo has asked for a password. sudo also asks if no rule allows a root shell, so the caller must read sudo's list of
+ * rules to find the cause.
+ */
 export class PasswordWanted extends DeployError {}
 
-const rule = 'USER ALL=(ALL) NOPASSWD: ALL'
+/** The line for sudoers. In all advice here, `USER` is replaced by the name of the SSH user. */
+const sudoersLine = 'USER ALL=(ALL) NOPASSWD: ALL'
 
 /** Returns the error if sudo did not start our shell. sudo's output selects the message and the advice. */
-export function sudoRefusal(attempt: Attempt, ending: Ending, output: string): DeployError {
+export function sudoRefusal(attempt: CommandAttempt, ending: Ending, output: string): DeployError {
   const user = attempt.target.split('@')[0] ?? ''
-  const missing = ending.kind === 'exit' && ending.code === 127
-  const { code, message, next }: Refusal = missing
+  const isSudoMissing = ending.kind === 'exit' && ending.code === 127
+  const { code, message, next }: Refusal = isSudoMissing
     ? {
         message: 'sudo was not found on the host',
         next: 'install sudo on the host (or correct the PATH of the SSH user), or log in as root (ssh.user)',
@@ -46,20 +50,20 @@ const knownRefusals: (Refusal & { pattern: RegExp })[] = [
     pattern: asksForPassword,
     code: 'sudo-password-needed',
     message: 'sudo asks for a password',
-    next: `if USER may use sudo with a password: set ssh.sudo.password; otherwise add this as the last line with visudo on the host: ${rule}`,
+    next: `if USER may use sudo with a password: set ssh.sudo.password; otherwise add this as the last line with visudo on the host: ${sudoersLine}`,
   },
   {
     // The last text is from sudo-rs
     pattern: /not in the sudoers|may not run sudo|not allowed to run sudo|afraid I can.t do that/,
     code: 'sudo-not-allowed',
     message: 'the user is not in sudoers',
-    next: `add the user to the group \`sudo\` or \`wheel\`, or add this as the last line with visudo on the host: ${rule}`,
+    next: `add the user to the group \`sudo\` or \`wheel\`, or add this as the last line with visudo on the host: ${sudoersLine}`,
   },
   {
     pattern: /not allowed to execute/,
     code: 'sudo-not-allowed',
     message: 'sudoers does not let the user run a shell as root',
-    next: `add this as the last line with visudo on the host: ${rule}`,
+    next: `add this as the last line with visudo on the host: ${sudoersLine}`,
   },
   {
     // The last text is from sudo-rs
@@ -70,8 +74,11 @@ const knownRefusals: (Refusal & { pattern: RegExp })[] = [
   },
 ]
 
-/** `rules`: the output of `sudo -n -l`. sudo prints it without a password if one of the rules has NOPASSWD. */
-export function withRules(error: PasswordWanted, user: string, rules: string): DeployError {
+/**
+ * Returns a more exact error if sudoers allows the user only single commands. `rules` is the output of `sudo -n -l`,
+ * which sudo prints without a password if one of the rules has NOPASSWD.
+ */
+export function explainedBySudoRules(error: PasswordWanted, user: string, rules: string): DeployError {
   const [, allowed] = /may run the following commands[^\n]*\n([^]*)/.exec(rules) ?? []
   if (allowed === undefined) return error
   return new DeployError({
@@ -80,21 +87,23 @@ export function withRules(error: PasswordWanted, user: string, rules: string): D
     host: error.host,
     tried: error.tried,
     answered: allowed.trim(),
-    next: `add this as the last line with visudo on the host: ${rule.replace('USER', user)}`,
+    next: `add this as the last line with visudo on the host: ${sudoersLine.replace('USER', user)}`,
   })
 }
 
-/** `account`: whose password sudo wants, if it prints that. */
-export function wrongPassword(attempt: Attempt, output: string, account: string | undefined): DeployError {
+/**
+ * The error for a password that sudo has refused. `account` is the user whose password sudo has asked for, if known.
+ */
+export function wrongPassword(attempt: CommandAttempt, output: string, account: string | undefined): DeployError {
   const [user = ''] = attempt.target.split('@')
-  const isOther = account !== undefined && account !== user && /^[\w.-]+$/.test(account)
+  const isOtherAccount = account !== undefined && account !== user && /^[\w.-]+$/.test(account)
   return new DeployError({
     host: attempt.host,
     tried: `sudo as ${user}, once`,
-    code: isOther ? 'sudo-other-password' : 'sudo-password-wrong',
-    message: isOther ? `sudo wants the password of ${account}, not of ${user}` : 'sudo refused the password',
+    code: isOtherAccount ? 'sudo-other-password' : 'sudo-password-wrong',
+    message: isOtherAccount ? `sudo wants the password of ${account}, not of ${user}` : 'sudo refused the password',
     answered: output.trim(),
-    next: isOther
+    next: isOtherAccount
       ? [
           `add this as the last line with visudo on the host: Defaults:${user} !targetpw, !rootpw, !runaspw`,
           `or set ssh.sudo.password to the password of ${account}`,

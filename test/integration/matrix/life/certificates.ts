@@ -39,7 +39,8 @@ export async function renew(controller: Controller): Promise<void> {
     readFileSync(join(site.folder, to, 'guest.crt'), 'utf8'),
   )
   expect(exported).toBe(issued)
-  await controller.run('certs revoke', ['guest', '--yes'])
+  const codes = [controller.inventory.tls?.mode === 'server' ? 4 : 0]
+  await controller.run('certs revoke', ['guest', '--yes', ...controller.downtime], { codes })
   const listed = await controller.run('certs list', ['--all'])
   expect(listed).toMatch(/guest .*revoked/)
   for (const host of members) expect(listed).toContain(host)

@@ -49,7 +49,10 @@ export async function look(controller: Controller): Promise<void> {
   expect(await controller.run('endpoints')).toBe(`${urlsOf(controller, 'client').join(',')}\n`)
   expect(await controller.run('history')).toMatch(/ done +\S+ +up\n/)
   expect(await controller.run('maintain', ['--dry-run', '--json'])).toContain('"renew":[]')
-  await controller.run('monitoring', ['--out', 'monitoring'])
+  await controller.run('monitoring', ['--out', 'monitoring', '--yes'])
+  // The rest of the life has the metrics port, if the cell needs one.
+  await controller.run('up', controller.downtime)
+  expect(globSync('monitoring/*.key', { cwd: site.folder })).toEqual([])
   expect(globSync('monitoring/*', { cwd: site.folder })).not.toEqual([])
 }
 

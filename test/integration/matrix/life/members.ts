@@ -1,7 +1,7 @@
 import { expect } from 'vitest'
 
 import { hostOutput, nodes, onHost, type NodeName } from '../../../lab/lab.ts'
-import { tarballOf } from '../../support/site.ts'
+import { fetchTarball } from '../../support/site.ts'
 import { releasesOf } from '../cells.ts'
 import type { Controller } from '../controller.ts'
 import { urlsOf } from '../expect-serving.ts'
@@ -59,7 +59,7 @@ export async function changeAddress(controller: Controller): Promise<void> {
 export async function upgrade(controller: Controller): Promise<void> {
   const { cell, downtime } = controller
   const { next } = releasesOf(cell)
-  controller.edit({ binaries: { file: await tarballOf(next) } })
+  controller.edit({ binaries: { file: await fetchTarball(next) } })
   const args = [next, '--yes', '--no-snapshot', ...downtime]
   const needsAuthOff = cell.etcd === '3.4' && cell.auth === 'users'
   if (needsAuthOff) {
@@ -88,7 +88,8 @@ async function remove(controller: Controller, host: NodeName): Promise<void> {
 
 /** Expects that etcd has the nodes of the inventory as voters, and no others. */
 export async function expectMemberList(controller: Controller): Promise<void> {
-  const [peers, clients] = [urlsOf(controller, 'peer'), urlsOf(controller, 'client')]
+  const peers = urlsOf(controller, 'peer')
+  const clients = urlsOf(controller, 'client')
   const expected = controller.members.map(
     (host, index) => `started, ${host}, ${peers[index]}, ${clients[index]}, false`,
   )

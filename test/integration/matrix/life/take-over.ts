@@ -3,10 +3,10 @@ import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
-import { placeText } from '#base/place-text.ts'
+import { socketAddressText } from '#base/place-text.ts'
 import { hostOutput, labHost } from '../../../lab/lab.ts'
 import { mustRun } from '../../../lab/process.ts'
-import { tarballOf } from '../../support/site.ts'
+import { fetchTarball } from '../../support/site.ts'
 import { releasesOf, type Cell } from '../cells.ts'
 import type { Controller } from '../controller.ts'
 import { keptKey } from '../expect-serving.ts'
@@ -24,7 +24,7 @@ export async function fromSecondController(controller: Controller): Promise<void
 /** A new cluster of one member begins here. */
 export async function adopt(controller: Controller): Promise<void> {
   const { cell, site } = controller
-  const tarball = await tarballOf(releasesOf(cell).first)
+  const tarball = await fetchTarball(releasesOf(cell).first)
   await controller.newHosts(['node1'])
   await startByHand(cell, tarball)
   const adopted = { cwd: join(site.folder, 'adopted') }
@@ -61,7 +61,7 @@ export async function restoreState(controller: Controller): Promise<void> {
 async function fetchState(controller: Controller): Promise<{ cwd: string }> {
   const { cell, site } = controller
   const there = { cwd: mkdtempSync(join(site.folder, 'fetched')) }
-  const address = placeText({ address: sshHostOf(cell, 'node1'), port: portsOf(cell).ssh })
+  const address = socketAddressText({ address: sshHostOf(cell, 'node1'), port: portsOf(cell).ssh })
   await controller.run('state fetch', [address, ...loginOptions(cell)], there)
   return there
 }
@@ -73,7 +73,7 @@ async function expectData(): Promise<void> {
 async function startByHand(cell: Cell, tarball: string): Promise<void> {
   await mustRun('docker', ['cp', tarball, `${labHost('node1').container}:/root/etcd.tar.gz`])
   const { client, peer } = portsOf(cell)
-  const url = (address: string, port: number): string => `http://${placeText({ address, port })}`
+  const url = (address: string, port: number): string => `http://${socketAddressText({ address, port })}`
   const name = addressOf(cell, 'node1')
   const everywhere = cell.network === 'IPv4' ? '0.0.0.0' : '::'
   const unit = `[Service]

@@ -8,7 +8,7 @@ import { Secret } from '#base/secret.ts'
 import { KvClient } from '#etcd/kv/client.ts'
 import { Grpc } from '#etcd/kv/grpc.ts'
 import { isInRange, prefixRange, type Write } from '#etcd/kv/model.ts'
-import { BrokenMessage, encode, Message } from '#etcd/kv/protobuf.ts'
+import { BrokenMessage, encodeProtobuf, ProtobufMessage } from '#etcd/kv/protobuf.ts'
 import { readingShell } from '#host/shell/command.ts'
 import { dialThrough } from '#host/shell/dial.ts'
 import type { Ending } from '#host/shell/process.ts'
@@ -23,11 +23,18 @@ const put = (key: string, value: string | Buffer = ''): Write => ({
 })
 
 test.each([0n, 127n, 128n, 2n ** 49n - 1n, 2n ** 49n, 2n ** 63n - 1n, -1n])('the number %s survives', (value) => {
-  expect(new Message(encode([[20, value]])).bigint(20)).toBe(value)
+  expect(new ProtobufMessage(encodeProtobuf([[20, value]])).bigint(20)).toBe(value)
+})
+
+test('a nested message keeps its zeros, and has a length of several bytes', () => {
+  const value = Buffer.alloc(200, 1)
+  // oxfmt-ignore
+  const encoded = encodeProtobuf([[1, [[1, 0], [2, undefined], [3, true], [4, value]]], [2, []]])
+  expect(encoded.toString('hex')).toBe(`0acf010800180122c801${value.toString('hex')}1200`)
 })
 
 test('an incomplete message is an error', () => {
-  expect(() => new Message(encode([[1, bytes('abc')]]).subarray(0, -1))).toThrow(BrokenMessage)
+  expect(() => new ProtobufMessage(encodeProtobuf([[1, bytes('abc')]]).subarray(0, -1))).toThrow(BrokenMessage)
 })
 
 test.each([

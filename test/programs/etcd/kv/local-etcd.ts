@@ -29,7 +29,8 @@ export async function startEtcd(tarball: string, flags: readonly string[] = []):
   const folder = mkdtempSync(join(tmpdir(), 'local-etcd-'))
   await mustRun('tar', ['-C', folder, '--strip-components=1', '-xzf', tarball])
   const [port = 0, peerPort] = await freePorts(2)
-  const [url, peer] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`]
+  const url = `http://127.0.0.1:${port}`
+  const peer = `http://127.0.0.1:${peerPort}`
   const args = [
     `--data-dir=${join(folder, 'data')}`,
     `--listen-client-urls=${url}`,

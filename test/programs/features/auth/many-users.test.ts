@@ -6,10 +6,10 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
-import { nothingFound } from '#features/auth/users/compare.ts'
-import { differencesOf, turnOn } from '#features/auth/users/differences.ts'
+import { emptyAuth } from '#features/auth/users/compare.ts'
+import { authDifferences, turnOn } from '#features/auth/users/differences.ts'
 import { permissionText } from '#features/auth/users/permissions.ts'
-import { readAuth, type FoundAuth } from '#features/auth/users/read.ts'
+import { readAuth, type CurrentAuth } from '#features/auth/users/read.ts'
 import { applyOverOneConnection } from '#features/auth/users/send-many.ts'
 import type { Host } from '#host/host.ts'
 import type { Auth } from '#inventory/model.ts'
@@ -49,11 +49,11 @@ test.each(someReleases)('many changes reach etcd $version over one connection', 
   const access = ['etcd-deploy-test', join(etcd.folder, 'etcdctl'), '', '', '', `http://127.0.0.1:${etcd.port}`]
   const passwords = new Map([['u1', { kind: 'changed', secret: new Secret('Pa55 wörd') } as const]])
   const session = { emit() {}, fence: {} } as unknown as Session
-  const reach = async (auth: Auth, before: FoundAuth): Promise<FoundAuth> => {
-    const differences = [...differencesOf(auth, before, before === nothingFound ? passwords : new Map()), turnOn]
+  const reach = async (auth: Auth, before: CurrentAuth): Promise<CurrentAuth> => {
+    const differences = [...authDifferences(auth, before, before === emptyAuth ? passwords : new Map()), turnOn]
     expect(await applyOverOneConnection(session, 'local', differences, async () => etcd.client())).toEqual([turnOn])
     const found = await readAuth(localHost, access, new AbortController().signal)
-    expect(differencesOf(auth, found, new Map())).toEqual([])
+    expect(authDifferences(auth, found, new Map())).toEqual([])
     return found
   }
   const numbered = <T>(letter: string, count: number, of: (index: number) => T): Record<string, T> =>
@@ -66,7 +66,7 @@ test.each(someReleases)('many changes reach etcd $version over one connection', 
     roles: numbered('r', 17, () => ({ readWrite: [{ key: 'k' }, { from: 'a', to: 'c' }] })),
     users: numbered('u', 3, () => ({ roles: ['r1'] })),
   })
-  await reach(second, await reach(first, nothingFound))
+  await reach(second, await reach(first, emptyAuth))
   await etcd.etcdctl('auth', 'enable')
   await etcd.etcdctl('--user=u1:Pa55 wörd', 'put', 'k', 'v')
 })

@@ -7,6 +7,8 @@ import { KvClient } from '#etcd/kv/client.ts'
 import { Grpc } from '#etcd/kv/grpc.ts'
 import { prefixRange } from '#etcd/kv/model.ts'
 import type { Field } from '#etcd/kv/protobuf.ts'
+import { rangeStreamSince } from '#etcd/releases/changes.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import { eventsInLine } from '#features/diagnose/collect/log-lines.ts'
 import { metricsIn } from '#features/diagnose/collect/metrics.ts'
 import { eventSchema, type LogEvent } from '#features/diagnose/recording.ts'
@@ -92,7 +94,7 @@ test.for(variants)(
     }
 
     const before = await metrics()
-    await read(series === '3.7' ? 'KV/RangeStream' : 'KV/Range')
+    await read(atLeast(series, rangeStreamSince) ? 'KV/RangeStream' : 'KV/Range')
     await expect(put(kv, '/invoices/drafts/planted', 1, 7n)).rejects.toThrow('rejected')
     const after = await metrics()
     expect(after.figures.reads - before.figures.reads).toBe(1)

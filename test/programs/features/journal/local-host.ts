@@ -13,7 +13,8 @@ const script = shellFile(import.meta.url, '../../../../src/features/journal/job/
 
 /** A host that runs the real script of the journal against an etcd on loopback. Only systemctl is replaced. `edit` lowers its limits. */
 export async function localHost(etcd: LocalEtcd, node = 'node1', edit = (text: string) => text) {
-  const [home, copies] = [join(etcd.folder, node), join(etcd.folder, 'copies')]
+  const home = join(etcd.folder, node)
+  const copies = join(etcd.folder, 'copies')
   const kv = etcd.client()
   const { clusterId } = await kv.head()
   kv.close()

@@ -8,8 +8,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { allKeys, type KeyValue, type Write } from '#etcd/kv/model.ts'
 import { minorSeries } from '#etcd/releases/versions.ts'
-import { presentKeysHashOf } from '#etcd/snapshot/continued-file.ts'
-import { keysHashOf } from '#etcd/snapshot/snapshot-status.ts'
+import { readPresentKeysHash } from '#etcd/snapshot/continued-file.ts'
+import { readKeysHash } from '#etcd/snapshot/snapshot-status.ts'
 import { replayJournal } from '#features/journal/api.ts'
 import { mustRun } from '../../../lab/process.ts'
 import { cachedReleases } from '../../../lab/releases/prepare.ts'
@@ -94,11 +94,11 @@ test.for(releases)(
     }
 
     for (const base of backups.slice(0, -1))
-      expect(await presentKeysHashOf(await replay(base, last.revision), signal)).toBe(
-        await presentKeysHashOf(last.file, signal),
+      expect(await readPresentKeysHash(await replay(base, last.revision), signal)).toBe(
+        await readPresentKeysHash(last.file, signal),
       )
-    expect(await presentKeysHashOf(await replay(backups[0]!, last.revision - 1), signal)).not.toBe(
-      await presentKeysHashOf(last.file, signal),
+    expect(await readPresentKeysHash(await replay(backups[0]!, last.revision - 1), signal)).not.toBe(
+      await readPresentKeysHash(last.file, signal),
     )
 
     for (const [index, base] of backups.slice(0, -1).entries()) {
@@ -107,7 +107,7 @@ test.for(releases)(
       const copy = await restored(etcd, tarball, file)
       const client = clientOf(copy)
       expect(await client.range(allKeys), `revision ${revision}`).toMatchObject({ revision, kvs: truth.get(revision) })
-      expect(await hashOf(copy)).toBe((await keysHashOf(file))?.hash)
+      expect(await hashOf(copy)).toBe((await readKeysHash(file))?.hash)
       for (const id of new Set(truth.get(revision)!.flatMap((each) => each.lease || []))) {
         expect(await copy.etcdctl('lease', 'timetolive', id.toString(16))).toContain('granted with TTL(5000s)')
         await client.revokeLease(id)
@@ -153,9 +153,9 @@ test.for(ends)(
     expect(await replayJournal({ base, journal: await host.copied(), revision, file, signal })).toMatchObject([
       { prefix: 'leased', keys: 1 },
     ])
-    expect(await presentKeysHashOf(file, signal)).toBe(await presentKeysHashOf(later, signal))
+    expect(await readPresentKeysHash(file, signal)).toBe(await readPresentKeysHash(later, signal))
     const copy = await restored(etcd, tarball, file)
-    expect(await hashOf(copy)).toBe((await keysHashOf(file))?.hash)
+    expect(await hashOf(copy)).toBe((await readKeysHash(file))?.hash)
     expect(await copy.etcdctl('role', 'list')).toBe('reader\n')
     expect(await copy.etcdctl('lease', 'timetolive', '7', '--keys')).toMatch(/TTL\([1-6]?\ds\).*\[leased\]/)
     expect(await copy.etcdctl('del', 'k', '--prefix')).toBe('4500\n')

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 
 import type { KvClient } from '#etcd/kv/client.ts'
 import type { KeyEvent } from '#etcd/kv/model.ts'
-import { leaseTtlsOf } from '#etcd/snapshot/continued-file.ts'
+import { readLeaseTtls } from '#etcd/snapshot/continued-file.ts'
 import { replayJournal, type TtlSources } from '#features/journal/api.ts'
 import { LeaseUses, ttlGuesser } from '#features/journal/leases.ts'
 import { someReleases, startEtcd, type LocalEtcd } from '../../etcd/kv/local-etcd.ts'
@@ -78,7 +78,7 @@ describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd',
   async function replay(revision: number, sources: TtlSources = {}) {
     const file = join(etcd.folder, 'replayed.db')
     const guesses = await replayJournal({ base, journal: await host.copied(), revision, file, signal, sources })
-    return { guesses, ttls: await leaseTtlsOf(file, signal) }
+    return { guesses, ttls: await readLeaseTtls(file, signal) }
   }
 
   test('other sources and later runs know what a run had no time for', async () => {
@@ -90,7 +90,7 @@ describe.skipIf(release === undefined)('the TTLs of a replay, with a real etcd',
     const later = await etcd
       .etcdctl('snapshot', 'save', join(etcd.folder, 'later.db'))
       .then(() => join(etcd.folder, 'later.db'))
-    expect(await replay(revision, { stored: [{ read: () => leaseTtlsOf(later, signal) }] })).toEqual({
+    expect(await replay(revision, { stored: [{ read: () => readLeaseTtls(later, signal) }] })).toEqual({
       guesses: [],
       ttls: truth,
     })

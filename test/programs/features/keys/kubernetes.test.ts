@@ -7,8 +7,8 @@ import type { KvClient } from '#etcd/kv/client.ts'
 import { KvError } from '#etcd/kv/errors.ts'
 import { applyPlan, reportResult } from '#features/keys/restore/apply.ts'
 import { keepDefaultAccounts } from '#features/keys/restore/default-accounts.ts'
-import { newPlan, type Plan } from '#features/keys/restore/plan.ts'
-import { requestOf, type RestoreOptions } from '#features/keys/restore/request.ts'
+import { newKeyRestorePlan, type KeyRestorePlan } from '#features/keys/restore/plan.ts'
+import { readKeyRestoreRequest, type KeyRestoreOptions } from '#features/keys/restore/request.ts'
 import type { UndoFile } from '#features/keys/restore/undo-file.ts'
 import { findLost } from '#features/keys/restore/verify.ts'
 import { writeSteps } from '#features/keys/restore/write.ts'
@@ -68,16 +68,16 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
     return mark - 1
   }
 
-  async function plan(given: RestoreOptions = {}, prefix = '', sleep = async (): Promise<void> => {}) {
+  async function plan(given: KeyRestoreOptions = {}, prefix = '', sleep = async (): Promise<void> => {}) {
     const events: RunEvent[] = []
     const [state, emit] = [{ snapshotFolder: () => etcd.folder }, (event: RunEvent) => events.push(event)]
     const session = sampleSession({ cluster: sampleCluster({ cluster: 'test' }), state, signal, emit })
     const options = { namespace: 'shop', etcdPrefix: root.slice(1, -1), ...given }
-    const [request, head] = [await requestOf(prefix, options), await kv.head()]
+    const [request, head] = [await readKeyRestoreRequest(prefix, options), await kv.head()]
     const timeline = readTimeline(session, head)
     const member = { kv, observed: reading().observed, ...head, timeline: () => timeline }
     const made = await withSpools(etcd.folder, (newSpool) =>
-      newPlan({ ...request, session, member, newSpool }, request, options, sleep),
+      newKeyRestorePlan({ ...request, session, member, newSpool }, request, options, sleep),
     )
     const { file, remarks } = made
     await file.begin()
@@ -95,11 +95,11 @@ describe.skipIf(someReleases.length === 0)('the keys of Kubernetes in a real etc
       preview: made.preview.lines().join('\n'),
       lost,
       events,
-      apply: (changes: Partial<Plan> = {}) =>
+      apply: (changes: Partial<KeyRestorePlan> = {}) =>
         applyPlan({ ...request, session, member: { ...member, name: 'node1' } }, { ...made, ...changes }, {}),
     }
   }
-  const planAll = (given: RestoreOptions) => plan({ namespace: undefined, ...given }, root)
+  const planAll = (given: KeyRestoreOptions) => plan({ namespace: undefined, ...given }, root)
   const remove = (path: string) => deleteKeys(kv, root + path)
   const writing = () => ({ kv, limits: { operations: 128, requestBytes: 1e6 }, signal })
   const write = (file: UndoFile) => writeSteps(file, { ...writing(), onProgress() {} })

@@ -10,22 +10,22 @@ import { parseMemberList } from '#etcd/etcdctl-output.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { KvError } from '#etcd/kv/errors.ts'
 import { prefixRange, type Write } from '#etcd/kv/model.ts'
-import { diffOf, diffText } from '#features/keys/diff.ts'
+import { keysDiffOf, diffText } from '#features/keys/diff.ts'
 import { readEvents } from '#features/keys/log/read.ts'
 import { reportResult } from '#features/keys/restore/apply.ts'
-import { newPlan, resumedPlan, type Plan } from '#features/keys/restore/plan.ts'
-import { requestOf, type RestoreOptions } from '#features/keys/restore/request.ts'
+import { newKeyRestorePlan, resumedKeyRestorePlan, type KeyRestorePlan } from '#features/keys/restore/plan.ts'
+import { readKeyRestoreRequest, type KeyRestoreOptions } from '#features/keys/restore/request.ts'
 import { UndoFile } from '#features/keys/restore/undo-file.ts'
 import { findLost } from '#features/keys/restore/verify.ts'
-import { writeSteps, type Writing, type Written } from '#features/keys/restore/write.ts'
+import { writeSteps, type Writing, type WriteResult } from '#features/keys/restore/write.ts'
 import { selectionOf } from '#features/keys/selection.ts'
-import type { Search } from '#features/past/keys/find.ts'
+import type { PastKeySearch } from '#features/past/keys/find.ts'
 import { readFile } from '#features/past/keys/snapshot.ts'
-import { readPresent, withSpools } from '#features/past/keys/spools.ts'
+import { readPresentKeys, withSpools } from '#features/past/keys/spools.ts'
 import { readTimeline } from '#features/past/keys/timeline.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import { contentsOf, deleteKeys, fillKeys } from '../../../integration/keys/client.ts'
+import { readContents, deleteKeys, fillKeys } from '../../../integration/keys/client.ts'
 import { toldBy } from '../../../unit/cli/local-hosts.ts'
 import { cluster as sampleCluster } from '../../../unit/observe/samples.ts'
 import { cluster, etcd as observedEtcd, host, reading } from '../../../unit/observe/samples.ts'
@@ -56,26 +56,26 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
 
   async function plan(
     prefix: string,
-    options: RestoreOptions,
+    options: KeyRestoreOptions,
     emit: Session['emit'] = () => {},
     observed: ObservedState = reading().observed,
     sleep: (ms: number) => Promise<void> = async () => {},
-  ): Promise<Plan> {
+  ): Promise<KeyRestorePlan> {
     const state = { snapshotFolder: () => etcd.folder }
     const session = sampleSession({ cluster: sampleCluster({ cluster: 'test' }), state, signal, emit })
-    const request = await requestOf(prefix, options)
+    const request = await readKeyRestoreRequest(prefix, options)
     const head = await kv.head()
-    const member: Search['member'] = { kv, observed, ...head, timeline: () => readTimeline(session, head) }
+    const member: PastKeySearch['member'] = { kv, observed, ...head, timeline: () => readTimeline(session, head) }
     const made = await withSpools(etcd.folder, (newSpool) =>
-      newPlan({ ...request, session, member, newSpool }, request, options, sleep),
+      newKeyRestorePlan({ ...request, session, member, newSpool }, request, options, sleep),
     )
     await made.file.begin()
     return made
   }
 
-  const write = ({ file }: Plan, more: Partial<Writing> = {}): Promise<Written> =>
+  const write = ({ file }: KeyRestorePlan, more: Partial<Writing> = {}): Promise<WriteResult> =>
     writeSteps(file, { kv, limits: { operations: 128, requestBytes: 200_000 }, signal, onProgress() {}, ...more })
-  const undo = async ({ file }: Plan): Promise<Written> => write(await plan('', { undo: file.path }))
+  const undo = async ({ file }: KeyRestorePlan): Promise<WriteResult> => write(await plan('', { undo: file.path }))
 
   /** Loses the answer to the transaction with this number, after etcd has applied it. */
   function losing(number: number, reason: 'unavailable' | 'disconnected'): Writing['kv'] {
@@ -107,15 +107,15 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     await fc.assert(
       fc.asyncProperty(fc.array(change), fc.array(change), async (early, late) => {
         for (const each of early) await kv.txn({ writes: [each] })
-        const [{ revision }, past] = [await kv.head(), await contentsOf(kv, 'any/')]
+        const [{ revision }, past] = [await kv.head(), await readContents(kv, 'any/')]
         for (const each of late) await kv.txn({ writes: [each] })
-        const present = await contentsOf(kv, 'any/')
+        const present = await readContents(kv, 'any/')
         fc.pre(Object.keys({ ...past, ...present }).length > 0)
         const restore = await plan('any/', { revision: `${revision}`, overwrite: true, prune: true })
         await write(restore)
-        expect(await contentsOf(kv, 'any/')).toEqual(past)
+        expect(await readContents(kv, 'any/')).toEqual(past)
         await undo(restore)
-        expect(await contentsOf(kv, 'any/')).toEqual(present)
+        expect(await readContents(kv, 'any/')).toEqual(present)
       }),
       { numRuns: 15 },
     )
@@ -135,9 +135,9 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const restore = await plan('d/', { revision })
     expect(restore.remarks.leftOutKeys.changed).toEqual(['d/changed'])
     expect(restore.remarks.leftOut).toMatchObject({ changed: 1, created: 1, leased: 2 })
-    expect((await resumedPlan(await UndoFile.read(restore.file.path), selectionOf('d/', {}))).remarks).toEqual(
-      restore.remarks,
-    )
+    expect(
+      (await resumedKeyRestorePlan(await UndoFile.read(restore.file.path), selectionOf('d/', {}))).remarks,
+    ).toEqual(restore.remarks)
     expect(restore.preview.lines()).toEqual(['  bring back 1 key:', '    d/deleted'])
     const everything = await plan('d/', { revision, overwrite: true, prune: true })
     expect([everything.preview.count, everything.remarks.leftOut.leased]).toEqual([3, 2])
@@ -172,7 +172,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
   /** Deletes two keys, and lets a client delete one more at each interval of the restore's wait. */
   async function whileDeleting(prefix: string, count: number, everyMs: number) {
     const revision = `${await fillKeys(kv, prefix, count)}`
-    const keys = Object.keys(await contentsOf(kv, prefix))
+    const keys = Object.keys(await readContents(kv, prefix))
     for (const key of keys.splice(0, 2)) await deleteKeys(kv, key)
     const events: RunEvent[] = []
     let waitedMs = 0
@@ -202,7 +202,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     await write(restore)
     await deleteKeys(kv, keys[0] ?? '')
     const selection = selectionOf('endless/', {})
-    for (const each of [restore, await resumedPlan(await UndoFile.read(restore.file.path), selection)]) {
+    for (const each of [restore, await resumedKeyRestorePlan(await UndoFile.read(restore.file.path), selection)]) {
       const { again, later } = await findLost(kv, selection, each, async () => {})
       expect([again, later.map(String)]).toEqual([[], keys.slice(0, 1)])
     }
@@ -229,7 +229,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     while (revision === 0) revision = await kv.put(bytes('max'), Buffer.alloc(--sizeBytes)).catch(() => 0)
     await deleteKeys(kv, 'max')
     expect(await write(await plan('max', { revision: `${revision}` }))).toMatchObject({ written: 1 })
-    expect((await contentsOf(kv, 'max'))['max']).toHaveLength(sizeBytes)
+    expect((await readContents(kv, 'max'))['max']).toHaveLength(sizeBytes)
     await deleteKeys(kv, 'max')
     const racing: Writing['kv'] = {
       ...losing(0, 'unavailable'),
@@ -239,7 +239,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
       written: 0,
       conflicts: [bytes('max')],
     })
-    expect(await contentsOf(kv, 'max')).toEqual({ max: 'theirs' })
+    expect(await readContents(kv, 'max')).toEqual({ max: 'theirs' })
   })
 
   test('a snapshot of another cluster gets a warning', async () => {
@@ -262,7 +262,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
 
   test('writes after the comparison stay, and the undo leaves them alone', async () => {
     const revision = `${await fillKeys(kv, 'c/', 5)}`
-    const past = await contentsOf(kv, 'c/')
+    const past = await readContents(kv, 'c/')
     await deleteKeys(kv, 'c/00000')
     await Promise.all([put('c/000001', 'changed'), put('c/new', 'new'), put('c/gone', 'new')])
     const restore = await plan('c/', { revision, overwrite: true, prune: true })
@@ -272,9 +272,9 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const { written, conflicts } = await write(restore)
     expect([written, conflicts.map(String)]).toEqual([2, ['c/000000', 'c/000001', 'c/new']])
     expect(await write(restore), 'a resumed run').toEqual({ written, conflicts, tooLarge: [] })
-    expect(await contentsOf(kv, 'c/')).toEqual({ ...past, ...others })
+    expect(await readContents(kv, 'c/')).toEqual({ ...past, ...others })
     await undo(restore)
-    expect(await contentsOf(kv, 'c/')).toEqual(others)
+    expect(await readContents(kv, 'c/')).toEqual(others)
   })
 
   test.each(['unavailable', 'disconnected'] as const)(
@@ -298,7 +298,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     await expect(write(restore, { kv: losing(1, 'disconnected') })).rejects.toThrow(KvError)
     expect((await UndoFile.unfinished(etcd.folder, 'test')).at(-1)?.path).toBe(restore.file.path)
     await undo(restore)
-    expect(await contentsOf(kv, 'i/')).toEqual({})
+    expect(await readContents(kv, 'i/')).toEqual({})
   })
 
   test('transactions shrink to the limits of etcd, and a key that never fits is named', async () => {
@@ -320,7 +320,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const restore = await plan('f/', { revision })
     await write(restore)
     const [text, copy] = [readFileSync(restore.file.path, 'utf8'), join(etcd.folder, 'copy')]
-    const undoing = (content: string | Buffer): Promise<Plan> => (
+    const undoing = (content: string | Buffer): Promise<KeyRestorePlan> => (
       writeFileSync(copy, content),
       plan('', { undo: copy })
     )
@@ -350,7 +350,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const diff = await withSpools(etcd.folder, async (newSpool) => {
       const wanted = { kind: 'from', from: file, revision: undefined, skipHashCheck: false } as const
       const past = await readFile(wanted, { range, newSpool }, { onProgress() {} })
-      return diffOf(past, await readPresent(kv, { range, newSpool }), { limit: 9, values: true })
+      return keysDiffOf(past, await readPresentKeys(kv, { range, newSpool }), { limit: 9, values: true })
     })
     expect(diffText(diff)).toContain('changed  s/b\n  - \\x1b[2J\n  + new\n  + lines\n')
 

@@ -2,11 +2,11 @@ import { execFileSync, spawnSync } from 'node:child_process'
 
 import { afterEach, describe, expect, test, vi } from 'vitest'
 
-import { cronLine, timerText, type Job } from '#features/maintain/timer/job.ts'
+import { cronLine, maintainTimerText, type MaintainJob } from '#features/maintain/timer/job.ts'
 
 describe('the texts of a schedule', () => {
   const inventory = `/srv/it's "100%" $HOME\\/prod.ts`
-  const job: Job = {
+  const job: MaintainJob = {
     cluster: 'prod',
     inventory,
     directory: '/',
@@ -31,7 +31,7 @@ describe('the texts of a schedule', () => {
       [86_400, '2027-03-26 12:00'],
     ])('keeps an interval of %s s when the clocks change after %s', (everyS, start) => {
       vi.stubEnv('TZ', 'Europe/Helsinki')
-      const calendar = /^OnCalendar=(.*)$/m.exec(timerText(job, everyS))?.[1] ?? ''
+      const calendar = /^OnCalendar=(.*)$/m.exec(maintainTimerText(job, everyS))?.[1] ?? ''
       const args = ['calendar', '--iterations=12', `--base-time=${start} UTC`, calendar]
       const output = execFileSync('systemd-analyze', args, { encoding: 'utf8' })
       const times = [...output.matchAll(/in UTC\): \w+ (.*)/g)].map(([, time = '']) => Date.parse(time) / 1000)

@@ -6,8 +6,8 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 
 import { writeFiles } from '#base/durable-files.ts'
 import { quote } from '#base/quote.ts'
-import { ownCronLines, removeCronLines } from '#features/maintain/timer/crontab.ts'
-import { cronLine, type Job } from '#features/maintain/timer/job.ts'
+import { readOwnCronLines, removeCronLines } from '#features/maintain/timer/crontab.ts'
+import { cronLine, type MaintainJob } from '#features/maintain/timer/job.ts'
 import { launchdScheduler } from '#features/maintain/timer/launchd.ts'
 import { runProgram } from '#features/maintain/timer/programs.ts'
 import type { Scheduler } from '#features/maintain/timer/scheduler.ts'
@@ -29,14 +29,14 @@ beforeEach(() => {
 })
 afterEach(() => vi.unstubAllEnvs())
 
-function jobOf(script: string, file = 'prod.ts'): Job {
+function jobOf(script: string, file = 'prod.ts'): MaintainJob {
   const inventory = join(home, file)
   const words = ['/bin/sh', '-c', script, 'maintain', inventory]
   return { cluster: 'prod', inventory, directory: home, words, environment: { HOME: home, PATH: `${home}:/bin` } }
 }
 
 describe('a LaunchAgent', () => {
-  async function install(job: Job, everyS = 86_400): Promise<Scheduler> {
+  async function install(job: MaintainJob, everyS = 86_400): Promise<Scheduler> {
     const scheduler = launchdScheduler('prod')
     writeFiles(scheduler.files(job, everyS))
     await scheduler.start()
@@ -54,7 +54,7 @@ describe('a LaunchAgent', () => {
   test('is tried with the variables of its file, without an SSH agent, and leaves no job behind', async () => {
     const scheduler = launchdScheduler('prod')
     const content = `# comment\nwrong name=secret\nsecret\nA=$(id) = 'x\nB="in quotes"`
-    writeFiles([{ path: scheduler.secretsFile, content, mode: 0o600 }])
+    writeFiles([{ path: scheduler.secretsFile, content }])
     const job = jobOf('printf "%s|" "$PWD" "$@" "$A" "$B" "$SSH_AUTH_SOCK"; echo failed >&2; exit 1')
     expect(await scheduler.runOnce(job, ['--dry-run'])).toEqual({
       stdout: `${home}|${job.inventory}|--dry-run|$(id) = 'x|in quotes||`,
@@ -100,7 +100,7 @@ describe('the crontab', () => {
     const own = [cronLine(jobOf('old'), 86_400), cronLine(jobOf('older'), 300)]
     const others = ['MAILTO=me', `# ${own[0]}`, `${own[0]} && ping`, cronLine(jobOf('', 'test.ts'), 300), '']
     writeFileSync(table(), [...own, ...others].join('\n'))
-    expect(await ownCronLines(jobOf('new'))).toEqual(own)
+    expect(await readOwnCronLines(jobOf('new'))).toEqual(own)
     expect(await removeCronLines(jobOf('new'))).toEqual(own.map((line) => `removed from your crontab: ${line}`))
     expect(readFileSync(table(), 'utf8')).toBe(others.join('\n'))
   })

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 import { digestOf } from '#features/state/files.ts'
-import type { Opened } from '#features/state/format/stored.ts'
-import { includes } from '#features/state/history.ts'
+import type { OpenedState } from '#features/state/format/stored.ts'
+import { isOrDescendsFrom } from '#features/state/history.ts'
 import { readCrl } from '#pki/revocation/read-crl.ts'
 import { testSeed } from '../../../instruments/seeded.ts'
 import {
@@ -53,8 +53,8 @@ test('whichever hosts are away and wherever controllers crash, no host is rolled
         else throw error
       }
       for (const [host, now] of await statesOn(disks)) {
-        const old = before.get(host) as Opened
-        expect(includes(now, old.id), `${host} keeps its state, or gets a successor`).toBe(true)
+        const old = before.get(host) as OpenedState
+        expect(isOrDescendsFrom(now, old.id), `${host} keeps its state, or gets a successor`).toBe(true)
         if (now.id !== old.id) expect(now.serial).toBeGreaterThan(old.serial)
         if (now.parent !== null) expect(now.history.map(({ id }) => id)).toContain(now.parent)
       }
@@ -88,10 +88,10 @@ function isFork(error: unknown): error is DeployError {
   return error instanceof DeployError && error.code === 'state-fork'
 }
 
-const opened = new WeakMap<Buffer, Opened>()
+const opened = new WeakMap<Buffer, OpenedState>()
 
-async function statesOn(disks: Disks): Promise<Map<string, Opened>> {
+async function statesOn(disks: Disks): Promise<Map<string, OpenedState>> {
   for (const sealed of disks.values())
-    if (!opened.has(sealed)) opened.set(sealed, (await quickVault().open(sealed)) as Opened)
-  return new Map([...disks].map(([host, sealed]) => [host, opened.get(sealed) as Opened]))
+    if (!opened.has(sealed)) opened.set(sealed, (await quickVault().open(sealed)) as OpenedState)
+  return new Map([...disks].map(([host, sealed]) => [host, opened.get(sealed) as OpenedState]))
 }

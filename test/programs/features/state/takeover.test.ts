@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 
 import { describe, expect, test } from 'vitest'
 
+import { usualRelease } from '../../../lab/releases/versions.ts'
 import { temporaryFolder } from '../../../unit/pki/openssl.ts'
 
 describe('the inventory in a new directory', () => {
@@ -12,11 +13,11 @@ export default { cluster: 'prod', version, nodes: ${nodes}, ssh: { user: 'ana' }
 `
   const imported = {
     'common.ts': "export { version } from './version.ts'\n",
-    'version.ts': "export const version = '3.6.18'\n",
+    'version.ts': `export const version = '${usualRelease}'\n`,
   }
   const literal = main("{ node1: { address: '192.0.2.1' } }")
 
-  function copied(files: Record<string, string>, wishes: object, present: Record<string, string> = {}) {
+  function copied(files: Record<string, string | Buffer>, wishes: object, present: Record<string, string> = {}) {
     const [from, to] = [folderWith(files), folderWith(present)]
     const args = [
       join(import.meta.dirname, 'copy-inventory.ts'),
@@ -46,6 +47,13 @@ export default { cluster: 'prod', version, nodes: ${nodes}, ssh: { user: 'ana' }
     const { output, read } = copied(files, {})
     expect(output).toMatch(/cannot be used here[^]*prod.values.json\n$/)
     expect(JSON.parse(read('prod/prod.values.json'))).toMatchObject({ nodes: { node1: { address: '192.0.2.1' } } })
+  })
+
+  test('in UTF-16 is written as UTF-8 if it is edited, and otherwise as it was', () => {
+    const bytes = Buffer.from(`\uFEFF${literal}`, 'utf16le')
+    const files = { ...imported, 'prod/inventory.ts': bytes }
+    expect(copied(files, { user: 'ben' }).read('prod/inventory.ts')).toBe(literal.replace('ana', 'ben'))
+    expect(copied(files, {}).read('prod/inventory.ts')).toBe(bytes.toString())
   })
 
   test('overwrites no file', () => {

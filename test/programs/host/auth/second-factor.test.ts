@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
-import { answerPrompts, type Answering } from '#host/auth/second-factor.ts'
+import { answerPrompts, type SecondFactorContext } from '#host/auth/second-factor.ts'
 import { connect } from '#host/connect.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
@@ -109,7 +109,7 @@ describe('a host that requires a key and a code', () => {
 })
 
 describe('prompts', () => {
-  const answering = (askPerson: Answering['askPerson']): Answering => ({
+  const answering = (askPerson: SecondFactorContext['askPerson']): SecondFactorContext => ({
     name: 'node1',
     askPerson,
     onPersonWanted: () => {},

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 
-import { configuration, inheritedOptions, loginOptions, masterOptions } from '#host/openssh/options.ts'
+import { sshConfiguration, inheritedOptions, loginOptions, masterOptions } from '#host/openssh/options.ts'
 import type { SshTarget } from '#inventory/model.ts'
 import { sshTarget } from '../../../unit/host/target.ts'
 
@@ -25,7 +25,7 @@ function understood(
     defaulted: ['user', 'port', 'key', 'agent', 'jump', 'knownHosts'],
     ...more,
   })
-  writeFileSync(join(folder, 'config'), configuration(target, person))
+  writeFileSync(join(folder, 'config'), sshConfiguration(target, person))
   const lines = [...masterOptions('/run/x/m'), ...loginOptions(target, proxyCommand)]
   const words = ['-G', '-T', '-F', join(folder, 'config'), ...lines.flatMap((line) => ['-o', line]), '--', 'web']
   const { stdout, stderr } = spawnSync('ssh', words, { encoding: 'utf8' })

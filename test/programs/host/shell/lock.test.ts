@@ -10,7 +10,7 @@ import { describe, it } from 'vitest'
 import type { Fence, Locked, RunResult } from '#host/host.ts'
 import { takeLock } from '#host/shell/lock.ts'
 import { runBlocks } from '#host/shell/run.ts'
-import type { Shell } from '#host/shell/shell.ts'
+import type { RootShell } from '#host/shell/shell.ts'
 import { interpreters, localShell, runOptions } from '../../../unit/host/local-shell.ts'
 
 interface Scene {
@@ -22,7 +22,7 @@ interface Scene {
   holderPid: () => Promise<number>
 }
 
-async function scene(shell: Shell, finished: TestContext['onTestFinished']): Promise<Scene> {
+async function scene(shell: RootShell, finished: TestContext['onTestFinished']): Promise<Scene> {
   const folder = await mkdtemp(join(tmpdir(), 'lock-'))
   const ana = { dir: join(folder, 'run', 'prod'), token: 'token-of-ana', holder: "ana@laptop, up, it's 12:04" }
   const held: Locked[] = []

@@ -13,7 +13,7 @@ import { describe, expect, it } from 'vitest'
 import { remoteCommand } from '#host/shell/command.ts'
 import { composeRun, composeScript } from '#host/shell/compose.ts'
 import { runBlocks } from '#host/shell/run.ts'
-import type { CommandReport, Shell } from '#host/shell/shell.ts'
+import type { CommandReport, RootShell } from '#host/shell/shell.ts'
 import { advanceWhen, stopClock } from '../../../clock.ts'
 import { interpreters, localShell, runOptions } from '../../../unit/host/local-shell.ts'
 
@@ -113,7 +113,7 @@ it('passes stdout on unchanged with `stdoutTo`', async () => {
 })
 
 it('waits for output that arrives after the exit of the command, as on a slow link', async () => {
-  const slow: Shell = {
+  const slow: RootShell = {
     ...shell,
     async launch(...given) {
       const process = await shell.launch(...given)
@@ -138,7 +138,7 @@ it('keeps the end of a long stderr', async () => {
 })
 
 it('waits for the end of stderr, which is a separate stream', async () => {
-  const late: Shell = {
+  const late: RootShell = {
     ...shell,
     async launch(...given) {
       const process = await shell.launch(...given)
@@ -197,7 +197,7 @@ describe('a command is rejected', () => {
 
 it('reports the purpose and the result of every command', async () => {
   const reports: CommandReport[] = []
-  const watched: Shell = { ...shell, onCommand: (report) => reports.push(report) }
+  const watched: RootShell = { ...shell, onCommand: (report) => reports.push(report) }
   await runBlocks(watched, [{ text: ':' }], runOptions({ what: 'read the host' }))
   await runBlocks(watched, [{ text: ':' }, { text: 'exit 7' }], runOptions())
   await runBlocks(watched, [{ text: 'sleep 30' }], runOptions({ timeoutMs: 100 })).catch(() => {})

@@ -10,7 +10,7 @@ import { describe, expect, it, vi } from 'vitest'
 
 import type { StreamEnd, StreamOptions } from '#host/host.ts'
 import type { Ending } from '#host/shell/process.ts'
-import type { CommandReport, Shell } from '#host/shell/shell.ts'
+import type { CommandReport, RootShell } from '#host/shell/shell.ts'
 import { streamCommand } from '#host/shell/stream.ts'
 import { stopClock, until } from '../../../clock.ts'
 import { interpreters, localShell } from '../../../unit/host/local-shell.ts'
@@ -21,7 +21,7 @@ interface Streamed {
   stderr: Buffer
 }
 
-async function runCommand(shell: Shell, words: string[], more: Partial<StreamOptions> = {}): Promise<Streamed> {
+async function runCommand(shell: RootShell, words: string[], more: Partial<StreamOptions> = {}): Promise<Streamed> {
   const chunks = { stdout: [] as Uint8Array[], stderr: [] as Uint8Array[] }
   const end = await streamCommand(shell, words, {
     what: 'test',
@@ -142,7 +142,7 @@ describe.each(interpreters)('a command under %s', (interpreter) => {
 
   it('ends with its connection', async () => {
     const cut = Promise.withResolvers<Ending>()
-    const within: Shell = {
+    const within: RootShell = {
       ...shell,
       async launch(...given) {
         const launched = await shell.launch(...given)
@@ -200,7 +200,7 @@ it('the deadline only applies until the command has started', async () => {
 
 it('the command counts as started after the mark on stdout, because stdout can delay stderr by filling their common window', async () => {
   stopClock()
-  const held: Shell = {
+  const held: RootShell = {
     ...shell,
     async launch(...given) {
       const launched = await shell.launch(...given)
@@ -239,7 +239,7 @@ it('reports the purpose and the result of the command', async () => {
 it('leaves no timer that would delay the end of the program', async () => {
   const local = localShell()
   // As with sshd, the exit is known before the streams end.
-  const early: Shell = {
+  const early: RootShell = {
     ...local,
     async launch(...given) {
       const process = await local.launch(...given)

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 
 import { throughCommand } from '#host/ssh-config/proxy-command.ts'
-import type { Reached } from '#host/ssh-config/reach.ts'
+import type { SshdConnection } from '#host/ssh-config/reach.ts'
 import { isInstalled } from '../../../installed.ts'
 import { sshTarget } from '../../../unit/host/target.ts'
 
@@ -16,7 +16,7 @@ function stubborn(notes: string): string {
   return `sh -c 'sleep 60 & echo $$ $! >${notes}; echo SSH-2.0-test; wait'`
 }
 
-function begin(command: string, signal = new AbortController().signal): Promise<Reached> {
+function begin(command: string, signal = new AbortController().signal): Promise<SshdConnection> {
   return throughCommand('node1', sshTarget(), command, signal)
 }
 

@@ -8,7 +8,7 @@ import ssh2 from 'ssh2'
 import { expect, it, onTestFinished } from 'vitest'
 
 import { openChannel } from '#host/ssh2/channel.ts'
-import type { Client } from '#host/ssh2/client.ts'
+import type { Ssh2Client } from '#host/ssh2/client.ts'
 import { nextSession } from '#host/ssh2/next-session.ts'
 import { sessions } from '#host/ssh2/sessions.ts'
 import { ed25519Pair } from '../../../instruments/ed25519-pair.ts'
@@ -24,7 +24,7 @@ interface Sshd {
 }
 
 /** Connects to a server that answers every command immediately with an exit code, but opens no session while it is full. */
-async function client({ isFull = () => false, isSilent = false }: Sshd = {}): Promise<Client> {
+async function client({ isFull = () => false, isSilent = false }: Sshd = {}): Promise<Ssh2Client> {
   const server = new ssh2.Server({ hostKeys: [ed25519Pair().private] }, (connection) => {
     connection.on('error', () => {})
     const { _protocol: protocol } = connection as unknown as { _protocol: { channelSuccess: () => void } }

@@ -11,7 +11,7 @@ import type { HostReading } from '#engine/playbook.ts'
 import { runBlocks } from '#host/shell/run.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { hasWholeMember } from '#observe/data/member-data.ts'
+import { hasCompleteData } from '#observe/data/member-data.ts'
 import { readHost } from '#observe/parse/host.ts'
 import { hostProbe } from '#observe/probe/host.ts'
 import type { ReachedHost } from '#observe/state.ts'
@@ -63,7 +63,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     writeFileSync(join(folder, 'data', 'member', 'wal', file), '')
     const observed = await look(interpreter, of)
     expect(observed).toMatchObject({ hasNoLog, logIds: undefined })
-    expect(hasWholeMember(clusterOn(of, 'node1'), observed)).toBe(!hasNoLog)
+    expect(hasCompleteData(clusterOn(of, 'node1'), observed)).toBe(!hasNoLog)
   })
 
   test('notices a deleted log file that the member has open, although a newer one exists', async () => {

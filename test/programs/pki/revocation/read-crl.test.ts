@@ -4,10 +4,11 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
 import { exitCode } from '#base/errors.ts'
+import { Secret } from '#base/secret.ts'
 import { readCertificate } from '#pki/certificate.ts'
 import { crlSignedBy, makeCrl } from '#pki/revocation/crl.ts'
 import { readCrl } from '#pki/revocation/read-crl.ts'
-import { caExtensions, opensslCa } from '../../../unit/pki/foreign-material.ts'
+import { caExtensions, ecKey, opensslCa } from '../../../unit/pki/foreign-material.ts'
 import { openssl } from '../../../unit/pki/openssl.ts'
 import { notBefore, sampleCa } from '../../../unit/pki/samples.ts'
 
@@ -61,6 +62,30 @@ test.each([2030, 2049, 2050, 2076])('reads our own CRL exactly, if it expires in
   expect(crl.revoked).toEqual([{ serial: 'A1B2', revokedAt: notBefore.toISOString(), reason: 'cessationOfOperation' }])
   const empty = readCrl(await makeCrl(ca, { revoked: [], thisUpdate: notBefore, nextUpdate, number: 1 }))
   expect(empty.revoked).toEqual([])
+})
+
+test('checks the signature of a list with 2,000 entries', async () => {
+  const ca = await sampleCa()
+  const revoked = Array.from({ length: 2000 }, (_, index) => ({
+    serial: (0x1000 + index).toString(16),
+    revokedAt: notBefore,
+    reason: 'superseded' as const,
+  }))
+  const der = await makeCrl(ca, { revoked, thisUpdate: notBefore, nextUpdate: notBefore, number: 1 })
+  expect(readCrl(der).revoked).toHaveLength(2000)
+  expect(await crlSignedBy(der, ca.certificate)).toBe(true)
+})
+
+const rsaRoot = opensslCa(...caExtensions)
+
+test.each([
+  ['another hash', ['-sha512']],
+  ['another type of key', [...ecKey, '-subj', '/CN=intermediate', '-CA', rsaRoot.cert, '-CAkey', rsaRoot.key]],
+])('accepts the list of a CA whose own certificate is signed with %s', async (_, options) => {
+  const { cert, key } = opensslCa(...options, ...caExtensions)
+  const ca = { certificate: readCertificate(readFileSync(cert)), key: new Secret(readFileSync(key, 'utf8')) }
+  const der = await makeCrl(ca, { revoked: [], thisUpdate: notBefore, nextUpdate: notBefore, number: 1 })
+  expect(await crlSignedBy(der, ca.certificate)).toBe(true)
 })
 
 test.each([

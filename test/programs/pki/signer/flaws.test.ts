@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 
 import type { Signer } from '#inventory/model.ts'
 import { bundleOf } from '#pki/certificate.ts'
-import { encode, sequence } from '#pki/encoding/der.ts'
+import { encodeDer, sequence } from '#pki/encoding/der.ts'
 import { keyPem } from '#pki/keys.ts'
 import { createAdoptedPki } from '#pki/open.ts'
 import { sansOf } from '#pki/sans.ts'
@@ -18,7 +18,7 @@ import { withExtensions } from '../../../unit/pki/signer/company-ca.ts'
 import { admin, ownCa, reopened, server, signedStore, signerOf } from '../../../unit/pki/signer/signed-store.ts'
 
 const onlyExample = {
-  extensions: [extension('2.5.29.30', sequence(encode(0xa0, sequence(text(0x82, 'example.com')))))],
+  extensions: [extension('2.5.29.30', sequence(encodeDer(0xa0, sequence(text(0x82, 'example.com')))))],
 }
 const negative = { serial: 'f9' }
 const criticalId = withExtensions('subjectKeyIdentifier=critical,hash')

@@ -190,19 +190,4 @@ describe('a store with a signer', () => {
     expect(store.cas(next).map(({ subject }) => subject)).toEqual(['CN=etcd CA prod 2'])
     expect(store.signing.adviceOnOtherCa).toMatch(/rotate-certs --ca --continue$/)
   })
-
-  test('has a version that earlier releases refuse, unlike a store without one, which has no new key either', async () => {
-    const texts = await Promise.all(
-      [signer, undefined].map(async (each) => {
-        const store = await signedStore(each)
-        await store.issue([admin])
-        return readFileSync(join(store.folder, '2/cluster.json'), 'utf8')
-      }),
-    )
-    expect(texts[0]).toContain('"version": 4')
-    const leaves = [{ name: 'admin', kind: 'client', ca: 1, revision: 2, serial: 'S' }]
-    const ca1 = { ca: { issues: 1, trusted: [1] }, authorities: [{ generation: 1, revision: 1 }] }
-    const released = { version: 2, cluster: 'prod', revision: 2, ...ca1, leaves, revoked: [], crl: 1, closed: [] }
-    expect(texts[1]?.replace(/[0-9A-F]{32}/, 'S')).toBe(`${JSON.stringify(released, undefined, 2)}\n`)
-  })
 })

@@ -12,6 +12,7 @@ import { bundleOf, readCertificate } from '#pki/certificate.ts'
 import { createPki, createPkiFrom, openPki } from '#pki/open.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkPkiMatch } from '#preflight/certificates/pki-match.ts'
+import { worded } from '../../../facts.ts'
 import { errorsOf } from '../../../unit/errors-of.ts'
 import { cluster, host } from '../../../unit/observe/samples.ts'
 import { caExtensions, opensslCa } from '../../../unit/pki/foreign-material.ts'
@@ -70,14 +71,14 @@ test('without pki/, a record of the cluster on a host is enough to refuse a new 
 
 test('detects the pki/ of another cluster with the same name by its CA', () => {
   const [refusal] = errorsOf(checkPkiMatch(of, installed(store), foreign))
-  expect(refusal?.message).toMatch(/trusts another CA/)
+  expect(refusal?.code).toBe('pki-of-another')
   expect(refusal?.answered).toContain(store.ca().fingerprint)
 })
 
 test('detects an older copy of pki/ by a certificate that it did not issue', () => {
   expect(older.ca().fingerprint).toBe(store.ca().fingerprint)
   const [refusal] = errorsOf(checkPkiMatch(of, installed(store), older))
-  expect(refusal?.message).toMatch(/is an older copy/)
+  expect(refusal?.code).toBe('pki-outdated')
   expect(refusal?.answered).toContain(store.leaf('node1', 'server')?.serial)
 })
 
@@ -94,8 +95,7 @@ test('detects an older copy of pki/ by a CA that it lacks', async () => {
   const rotating = await copyOf(store, 'rotating')
   await rotating.beginCa({ from: 'new', key: 'ecdsa-p256', subject: {}, years: 10, notBefore })
   const [refusal] = errorsOf(checkPkiMatch(of, installed(rotating), before))
-  expect(refusal).toMatchObject({ host: 'node1', exitCode: 3 })
-  expect(refusal?.message).toMatch(/is an older copy: it lacks a CA that this host trusts/)
+  expect(refusal).toMatchObject({ code: 'pki-outdated', host: 'node1', exitCode: 3, ...worded(/lacks a CA/) })
   expect(refusal?.answered).toContain(rotating.ca(rotating.next).fingerprint)
   expect(checkPkiMatch(of, installed(before), rotating)).toEqual([])
 })
@@ -111,7 +111,7 @@ test('detects a copy of pki/ from the middle of a rotation by hosts that trust o
   expect(errorsOf(checkPkiMatch(of, installed(done), pausedThere))[0]?.message).toMatch(
     /is an older copy: it has an unfinished CA rot/,
   )
-  expect(errorsOf(checkPkiMatch(of, installed(done), amid))[0]?.message).toMatch(/is an older copy/)
+  expect(errorsOf(checkPkiMatch(of, installed(done), amid))[0]?.code).toBe('pki-outdated')
   // The last stage was interrupted: hosts still trust both CAs.
   expect(checkPkiMatch(of, installed(pausedThere), done)).toEqual([])
   expect(checkPkiMatch(of, installed(done), done)).toEqual([])

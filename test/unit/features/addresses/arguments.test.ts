@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
-import { movesOf, wishesOf, type AddressArguments } from '#features/addresses/arguments.ts'
-import { endpoints } from '#inventory/move.ts'
+import { movesOf, requestedMovesOf, type AddressArguments } from '#features/addresses/arguments.ts'
+import { onlyEndpoints } from '#inventory/move.ts'
 import { cluster } from '../../observe/samples.ts'
 
 const of = cluster({
@@ -19,8 +19,8 @@ const of = cluster({
 
 /** Returns lines such as `node2 10.0.0.2→10.0.0.9`: the peer addresses, then the client addresses if they differ. */
 function asked(options: AddressArguments): string[] {
-  const wishes = wishesOf(options, of, (node) => [node])
-  return movesOf(of, wishes, endpoints).map(({ node, from, to }) => {
+  const wishes = requestedMovesOf(options, of, (node) => [node])
+  return movesOf(of, wishes, onlyEndpoints).map(({ node, from, to }) => {
     const sides = [`${from.peer.address}→${to.peer.address}`, `${from.client.address}→${to.client.address}`]
     return `${node} ${[...new Set(sides)].join(' ')}`
   })

@@ -3,19 +3,20 @@ import { expect, test } from 'vitest'
 import { checkMoves } from '#features/addresses/check-moves.ts'
 import { readRecovery } from '#features/addresses/probe.ts'
 import { recoveryProblems } from '#features/addresses/recovery-checks.ts'
-import { moving } from '#features/addresses/stages.ts'
+import { clusterWithMoves } from '#features/addresses/stages.ts'
 import type { Endpoints } from '#inventory/model.ts'
-import { wished, type Move, type Wish } from '#inventory/move.ts'
+import { endpointsAfterMove, type Move, type RequestedMove } from '#inventory/move.ts'
 import type { ReachedHost, ObservedState } from '#observe/state.ts'
+import { coded, worded, type Facts } from '../../../facts.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host } from '../../observe/samples.ts'
 
 const of = cluster()
 
-function move(node: string, wish: Omit<Wish, 'node'>): Move {
+function move(node: string, wish: Omit<RequestedMove, 'node'>): Move {
   const { peer, client } = of.nodes.find(({ name }) => name === node) as Endpoints
   const from = { peer, client }
-  return { node, from, to: wished(from, { node, ...wish }) }
+  return { node, from, to: endpointsAfterMove(from, { node, ...wish }) }
 }
 
 function on(address: string, parts: Partial<ReachedHost> = {}): Partial<ReachedHost> {
@@ -39,48 +40,53 @@ test('accepts an address that the host has, and a free port', () => {
   expect(checkMoves(of, moves, observed({ node2: on('10.0.0.9', { listening: [socket] }) }))).toEqual([])
 })
 
-test.each<[string, Move[], Record<string, Partial<ReachedHost>>, RegExp]>([
+test.each<[string, Move[], Record<string, Partial<ReachedHost>>, Facts]>([
   [
     'the address of another member',
     [move('node2', { address: '10.0.0.3' })],
     { node2: on('10.0.0.3') },
-    /belongs to node3/,
+    worded(/belongs to node3/),
   ],
   [
     'the same new address for two members',
     [move('node1', { address: '10.0.0.9' }), move('node2', { address: '10.0.0.9' })],
     { node1: on('10.0.0.9'), node2: on('10.0.0.9') },
-    /belongs to node2/,
+    worded(/belongs to node2/),
   ],
   [
     'a swap of two addresses',
     [move('node1', { address: '10.0.0.2' }), move('node2', { address: '10.0.0.1' })],
     { node1: on('10.0.0.2'), node2: on('10.0.0.1') },
-    /belongs to node2/,
+    worded(/belongs to node2/),
   ],
-  ['a loopback address', [move('node2', { address: '127.0.0.1' })], { node2: on('10.0.0.2') }, /is a loopback address/],
+  [
+    'a loopback address',
+    [move('node2', { address: '127.0.0.1' })],
+    { node2: on('10.0.0.2') },
+    worded(/is a loopback address/),
+  ],
   [
     'the host of another member',
     [move('node2', { address: '10.0.0.9' })],
     { node2: on('10.0.0.9', { files: new Map([['/etc/etcd/etcd.env', file('ETCD_NAME=node3\n')]]) }) },
-    /has the member node3, not node2/,
+    coded('host-of-another', 'node3', 'node2'),
   ],
   [
     'an address that the host lacks',
     [move('node2', { address: '10.0.0.9' })],
     { node2: on('10.0.0.2') },
-    /does not have the address/,
+    coded('address-missing', '10.0.0.9'),
   ],
   [
     'a port that another program uses',
     [move('node2', { peerPort: 12380 })],
     { node2: on('10.0.0.2', { listening: [{ address: '0.0.0.0', port: 12380 }] }) },
-    /another program listens on port 12380/,
+    worded(/another program listens on port 12380/),
   ],
 ])('refuses %s', (_, moves, parts, expected) => {
-  const errors = words(errorsOf(checkMoves(of, moves, observed(parts))))
-  expect(errors[0]).toMatch(expected)
-  for (const error of errors) expect(error).toMatch(/^3: /)
+  const errors = errorsOf(checkMoves(of, moves, observed(parts)))
+  expect(errors[0]).toMatchObject(expected)
+  for (const error of errors) expect(error.exitCode).toBe(3)
 })
 
 test('accepts an address that the host lacks behind NAT, because etcd listens on another one', () => {
@@ -103,9 +109,11 @@ function renumbered(parts: Record<string, Partial<ReachedHost>> = {}): ObservedS
 const all = of.nodes.map(({ name, peer }) => move(name, { address: peer.address.replace('10.0.0.', '10.0.1.') }))
 
 test('accepts a change of all addresses if the hosts can redirect the old ones', () => {
-  expect(recoveryProblems(moving(of, all), all, renumbered())).toEqual([])
+  expect(recoveryProblems(clusterWithMoves(of, all), all, renumbered())).toEqual([])
   const nft = { recovery: { ...recovery, tools: ['nft'] } }
-  expect(recoveryProblems(moving(of, all), all, renumbered({ node1: nft, node2: nft, node3: nft }))).toEqual([])
+  expect(recoveryProblems(clusterWithMoves(of, all), all, renumbered({ node1: nft, node2: nft, node3: nft }))).toEqual(
+    [],
+  )
 })
 
 test.each([
@@ -116,7 +124,7 @@ test.each([
   ['tool ip6tables\ntool alias\noff systemd_socket_proxyd_bind_any', 'systemd_socket_proxyd_bind_any=on'],
 ])('SELinux matters only if the socket proxy is the last tool: %j', (stdout, booleans) => {
   const node2 = { recovery: readRecovery({ code: 0, stdout, firstLineAtMs: 0 }) }
-  const problems = recoveryProblems(moving(of, all), all, renumbered({ node2 }))
+  const problems = recoveryProblems(clusterWithMoves(of, all), all, renumbered({ node2 }))
   const next = [expect.stringContaining('install nftables'), expect.stringMatching(`sudo setsebool ${booleans}$`)]
   expect(problems.map(({ error }) => error)).toMatchObject(booleans ? [{ host: 'node2', exitCode: 3, next }] : [])
 })
@@ -148,7 +156,7 @@ test.each<[string, Move[], ObservedState, RegExp]>([
     /cannot be reached/,
   ],
 ])('refuses to redirect for %s', (_, moves, now, expected) => {
-  const errors = words(errorsOf(recoveryProblems(moving(of, moves), moves, now)))
+  const errors = words(errorsOf(recoveryProblems(clusterWithMoves(of, moves), moves, now)))
   expect(errors[0]).toMatch(expected)
   for (const error of errors) expect(error).toMatch(/^3: /)
 })

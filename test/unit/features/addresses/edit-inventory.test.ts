@@ -8,6 +8,7 @@ import type { RunEvent } from '#engine/events.ts'
 import { editMoves } from '#features/addresses/edit-inventory.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Endpoints, Node } from '#inventory/model.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 let file: string
 let events: RunEvent[]
@@ -27,7 +28,7 @@ async function edited(node2: string, more: Partial<Node> = {}) {
   const text = `const { old } = { old: '10.0.0.2' }
 export default {
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   nodes: { node1: { address: '10.0.0.1' }, node2: ${node2} },
 }
 `

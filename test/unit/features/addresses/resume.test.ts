@@ -2,20 +2,21 @@ import { describe, expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 import type { OperationRecord } from '#engine/operation.ts'
-import { movesOf, wishesOf, type AddressArguments } from '#features/addresses/arguments.ts'
+import { movesOf, requestedMovesOf, type AddressArguments } from '#features/addresses/arguments.ts'
 import { changeBackLine } from '#features/addresses/change-line.ts'
-import { resumeMoves, wishesWhileMoving } from '#features/addresses/resume.ts'
+import { resumeMoves, requestedMovesOnResume } from '#features/addresses/resume.ts'
 import type { Cluster, Endpoints } from '#inventory/model.ts'
-import { endpoints } from '#inventory/move.ts'
+import { onlyEndpoints } from '#inventory/move.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
+import { worded } from '../../../facts.ts'
 import { cluster } from '../../observe/samples.ts'
 
 const of = cluster()
 const subnet = '10.0.0.1=10.0.1.1,10.0.0.2=10.0.1.2'
 
 function unfinished(options: AddressArguments, more: Record<string, unknown> = {}): OperationRecord {
-  const wishes = wishesOf(options, of, (node) => [node])
-  const args = { moves: movesOf(of, wishes, endpoints), ...more }
+  const wishes = requestedMovesOf(options, of, (node) => [node])
+  const args = { moves: movesOf(of, wishes, onlyEndpoints), ...more }
   return { name: 'change-ip', args, finish: 'etcd-deploy change-ip', since: '', controller: '', told: [] }
 }
 
@@ -24,7 +25,7 @@ function goals(operation: OperationRecord): string[] {
 }
 
 function goalsAfter(recorded: OperationRecord, options: AddressArguments): string[] {
-  return goals(resumeMoves(recorded, wishesWhileMoving(options, of, movesRecorded(recorded))))
+  return goals(resumeMoves(recorded, requestedMovesOnResume(options, of, movesRecorded(recorded))))
 }
 
 test.each<[string, AddressArguments, AddressArguments]>([
@@ -72,8 +73,7 @@ test.each<[string, AddressArguments, AddressArguments, Record<string, unknown>]>
     goalsAfter(unfinished(first, more), second)
   } catch (error) {
     expect(error).toBeInstanceOf(DeployError)
-    expect((error as DeployError).exitCode).toBe(3)
-    expect((error as DeployError).message).toMatch(/another change of addresses is unfinished: node/)
+    expect(error).toMatchObject({ code: 'operation-unfinished', exitCode: 3, ...worded(/: node\d/) })
     return
   }
   throw new Error('not refused')
@@ -104,21 +104,21 @@ test('no single command restores the ports of several members', () => {
   const moves = movesOf(
     of,
     ['node1', 'node2'].map((node) => ({ node, peerPort: 12380 })),
-    endpoints,
+    onlyEndpoints,
   )
   expect(changeBackLine(moves)).toMatch(/^finish the change first, .* in the inventory/)
 })
 
 /** Follows the printed command, and returns the new goals of all members. */
 function reversed(inventory: Cluster, asked: AddressArguments): Endpoints[] {
-  const wishes = wishesOf(asked, inventory, (node) => [node])
-  const moves = movesOf(inventory, wishes, endpoints)
+  const wishes = requestedMovesOf(asked, inventory, (node) => [node])
+  const moves = movesOf(inventory, wishes, onlyEndpoints)
   const recorded = { name: 'change-ip', args: { moves }, finish: '', since: '', controller: '', told: [] }
   const [node, ...rest] = changeBackLine(moves)
     .replace(/^etcd-deploy change-ip /, '')
     .split(' ')
   const back: AddressArguments = node === '--map' ? { map: rest.join(' ') } : { node: node ?? '', ...flagsOf(rest) }
-  const goals = movesRecorded(resumeMoves(recorded, wishesWhileMoving(back, inventory, moves)))
+  const goals = movesRecorded(resumeMoves(recorded, requestedMovesOnResume(back, inventory, moves)))
   return inventory.nodes.map((each) => goals.find((move) => move.node === each.name)?.to ?? each)
 }
 

@@ -4,7 +4,7 @@ import { leafRequests } from '#desired/certificate-requests.ts'
 import type { DesiredState } from '#desired/state.ts'
 import { allWaves, stageAt } from '#engine/plan.ts'
 import type { ObservedRecovery } from '#features/addresses/probe.ts'
-import { moving, changingAddresses } from '#features/addresses/stages.ts'
+import { clusterWithMoves, changingAddresses } from '#features/addresses/stages.ts'
 import { currentStage } from '#features/status/drift.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { Move } from '#inventory/move.ts'
@@ -129,7 +129,7 @@ test('if all members have lost their addresses, they start together with redirec
   const { stages } = recoverAddresses({ copy: 'member.copy' })
   const dead = observed({ node1: lost, node2: lost, node3: lost })
   const desired = {
-    ...desiredState(moving(before, all, 'find each other'), dead, formation),
+    ...desiredState(clusterWithMoves(before, all, 'find each other'), dead, formation),
     restartTogether: true as const,
   }
   const found = stages.find(({ target }) => target === 'find each other')
@@ -151,7 +151,7 @@ test('if all members have lost their addresses, they start together with redirec
 test('the redirects stay until etcd has the new address of every member', () => {
   const all = moves('node1', 'node2', 'node3')
   const { stages } = recoverAddresses({ copy: 'member.copy' })
-  const at = moving(before, all)
+  const at = clusterWithMoves(before, all)
   const bare = observed()
   const environment = (name: string) => desiredState(at, bare, formation).members.get(name)?.environment ?? {}
   const running = (knownAtNew: string[]) => {
@@ -184,7 +184,10 @@ test('certificates contain both addresses until the last stage, and later the ol
     const hosts = new Map(reachedHosts(observed({ node2: { addresses } })))
     return leafRequests(secured, hosts).find(({ name, kind }) => name === 'node2' && kind === 'peer')?.ipAddresses ?? []
   }
-  const [first, last] = [moving(before, moves('node2')), moving(before, moves('node2'), 'nothing names the old')]
+  const [first, last] = [
+    clusterWithMoves(before, moves('node2')),
+    clusterWithMoves(before, moves('node2'), 'nothing names the old'),
+  ]
   expect(names(first)).toEqual(expect.arrayContaining(['10.0.0.2', '10.0.1.2']))
   expect(names(last)).toContain('10.0.1.2')
   expect(names(last)).not.toContain('10.0.0.2')
@@ -193,7 +196,7 @@ test('certificates contain both addresses until the last stage, and later the ol
 
 test('status shows the current stage', () => {
   const secured = { ...before, tls: { ...before.tls, mode: 'mutual' as const } }
-  const at = moving(secured, moves('node2'))
+  const at = clusterWithMoves(secured, moves('node2'))
   const stands = (now: ObservedState) =>
     currentStage({ stages: changeIp.stages, running: {} }, desiredState(at, now, formation), now).text
   const first = changeIp.stages[0]!
@@ -205,12 +208,12 @@ test('status shows the current stage', () => {
 })
 
 test('while a member moves, its old address in etcd is no problem, but any other one is', () => {
-  expect(membershipProblems(moving(before, moves('node2')), observed())).toEqual([])
+  expect(membershipProblems(clusterWithMoves(before, moves('node2')), observed())).toEqual([])
   const elsewhere = moves('node2').map((move) => ({
     ...move,
     from: { ...move.from, peer: { ...move.from.peer, port: 1 } },
   }))
-  expect(membershipProblems(moving(before, elsewhere), observed())).toHaveLength(1)
+  expect(membershipProblems(clusterWithMoves(before, elsewhere), observed())).toHaveLength(1)
 })
 
 test('a new host that only has the data of its member gets everything else, etcd before its start', () => {

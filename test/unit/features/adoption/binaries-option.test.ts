@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { binariesOf } from '#features/adoption/inventory/binaries-option.ts'
+import { readBinariesOption } from '#features/adoption/inventory/binaries-option.ts'
 
 const inventory = `${import.meta.dirname}/inventory.ts`
 
@@ -13,9 +13,9 @@ test.each<[string, unknown]>([
   [import.meta.dirname, { folder: import.meta.dirname }],
   [relative('.', import.meta.filename), { file: './binaries-option.test.ts' }],
 ])('reads --binaries %s', async (text, source) => {
-  expect(await binariesOf(text, inventory)).toEqual(source)
+  expect(await readBinariesOption(text, inventory)).toEqual(source)
 })
 
 test.each(['', 'missing.tar.gz', 'https://example.com/etcd.tar.gz', 'installed:bin'])('rejects %j', async (text) => {
-  await expect(binariesOf(text, inventory)).rejects.toThrow(/^--binaries: /)
+  await expect(readBinariesOption(text, inventory)).rejects.toThrow(/^--binaries: /)
 })

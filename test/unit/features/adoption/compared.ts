@@ -1,18 +1,18 @@
 import type { Raw } from '#editing/answers.ts'
-import { compareSurvey, type Comparison } from '#features/adoption/differences/differences.ts'
+import { compareSurvey, type AdoptionComparison } from '#features/adoption/differences/differences.ts'
 import { inventoryOf } from '#features/adoption/inventory/inventory-of.ts'
 import { validInventory } from '#features/adoption/inventory/valid-inventory.ts'
 import type { SurveyedMember } from '#features/adoption/survey/survey.ts'
-import { foundEtcd } from '#found/etcd.ts'
-import type { FoundProcess } from '#found/processes.ts'
+import { resolveUnmanagedEtcd } from '#found/etcd.ts'
+import type { UnmanagedProcess } from '#found/processes.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { makeCa, type KeyPair } from '#pki/ca.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { sansOf } from '#pki/sans.ts'
-import { found, survey } from './samples.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
 /** What `adopt` makes of these members. */
-export function compared(...members: SurveyedMember[]): Comparison & { raw: Raw; cluster: Cluster } {
+export function compared(...members: SurveyedMember[]): AdoptionComparison & { raw: Raw; cluster: Cluster } {
   const all = survey(...members)
   const { raw, examined } = validInventory(inventoryOf(all, { cluster: 'prod', ssh: undefined }), '/site/inventory.ts')
   if (examined.kind === 'wrong') throw new Error(`no inventory: ${JSON.stringify(examined.problems)}`)
@@ -23,12 +23,12 @@ export function compared(...members: SurveyedMember[]): Comparison & { raw: Raw;
 export async function started(
   index: number,
   flags: Record<string, string>,
-  parts: Partial<FoundProcess> = {},
+  parts: Partial<UnmanagedProcess> = {},
 ): Promise<SurveyedMember> {
-  const sample = found(index)
+  const sample = unmanagedMember(index)
   const words = Object.entries(flags).map(([flag, value]) => `--${flag}=${value}`)
   const process = { ...sample.etcd, account: 'etcd:etcd', arguments: words, certificates: [], ...parts }
-  const etcd = await foundEtcd(process as FoundProcess)
+  const etcd = await resolveUnmanagedEtcd(process as UnmanagedProcess)
   const urls = (flag: string, port: number): string[] => (etcd.settings[flag] ?? `http://localhost:${port}`).split(',')
   const entry = {
     ...sample.entry,
@@ -69,7 +69,7 @@ export function newCa(cluster: string): Promise<KeyPair> {
 export async function tlsFiles(
   ca: KeyPair,
   names: readonly string[],
-): Promise<Pick<FoundProcess, 'certificates' | 'keys'>> {
+): Promise<Pick<UnmanagedProcess, 'certificates' | 'keys'>> {
   const leaf = await makeLeaf(ca, { ...about, ...sansOf(names), kind: 'server', cn: 'etcd', days: 30 })
   return {
     certificates: [

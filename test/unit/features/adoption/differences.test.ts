@@ -2,13 +2,13 @@ import { describe, expect, test } from 'vitest'
 
 import { differenceLines } from '#features/adoption/differences/difference-lines.ts'
 import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
-import type { FoundProcess } from '#found/processes.ts'
+import type { UnmanagedProcess } from '#found/processes.ts'
 import { makeCrl } from '#pki/revocation/crl.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
-import { found, survey } from './samples.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
 type Flags = Record<string, string>
-type Parts = Partial<FoundProcess>
+type Parts = Partial<UnmanagedProcess>
 
 const [ca, otherCa] = await Promise.all([newCa('found'), newCa('other')])
 const files = await tlsFiles(ca, ['10.0.0.1', '127.0.0.1'])
@@ -222,7 +222,7 @@ test('a dead member gets the settings of the others, with its own name and addre
       }),
     ),
   )
-  const { raw } = compared(...living, { ...found(3), etcd: undefined })
+  const { raw } = compared(...living, { ...unmanagedMember(3), etcd: undefined })
   expect(raw['settings']).toEqual({
     'quota-backend-bytes': 4_294_967_296,
     'auto-compaction-retention': 0,
@@ -256,7 +256,7 @@ test.each([
     [1, 2, 3].map((index) => started(index, { ...usualFlags(index, 'http'), ...named(index) })),
   )
   const { raw } = compared(...[one, two].flatMap((each) => each ?? []), {
-    ...found(3),
+    ...unmanagedMember(3),
     ...three,
     address,
     etcd: undefined,

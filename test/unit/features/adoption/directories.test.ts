@@ -2,15 +2,15 @@ import { expect, test } from 'vitest'
 
 import type { DesiredState } from '#desired/state.ts'
 import { compareDirectories } from '#features/adoption/differences/directories.ts'
-import { checkFoundHosts } from '#features/adoption/obstacles/preflight.ts'
+import { checkUnmanagedHosts } from '#features/adoption/obstacles/preflight.ts'
 import { asMember } from '#found/as-member.ts'
 import type { ObservedFile, ObservedState, ReachedHost } from '#observe/state.ts'
 import { directories } from '#steps/directories.ts'
 import { cluster, host } from '../../observe/samples.ts'
-import { found } from './samples.ts'
+import { unmanagedMember } from './samples.ts'
 
 const of = cluster({ paths: { data: '/data' }, service: { name: 'etcd-main' } })
-const etcd = found(1).etcd ?? expect.fail()
+const etcd = unmanagedMember(1).etcd ?? expect.fail()
 
 function observing(
   path: string,
@@ -47,6 +47,6 @@ test.each([
   ['/data/member/wal', "systemctl stop 'etcd.service'"],
 ])('a link at %s is an obstacle before the conversion', (path, advice) => {
   const on = { found: asMember(etcd, new Date()), unit: { ...host(of, 'node1').unit, loaded: false } }
-  const problems = checkFoundHosts(of, ['node1'], observing(path, 'root:root 777', on, 'link'))
+  const problems = checkUnmanagedHosts(of, ['node1'], observing(path, 'root:root 777', on, 'link'))
   expect(problems.map(({ error }) => error.next.join())).toEqual([expect.stringContaining(advice)])
 })

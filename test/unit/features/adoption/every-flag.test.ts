@@ -2,14 +2,15 @@ import { expect, test } from 'vitest'
 
 import { durationMs } from '#base/duration.ts'
 import { memberEnv } from '#deployed/member-env.ts'
+import { defaultOf } from '#etcd/releases/flag-defaults.ts'
+import { flags, hasFlag, type Flag } from '#etcd/releases/flags.ts'
 import { envName } from '#etcd/settings/env-line.ts'
-import { defaultOf } from '#etcd/settings/flag-defaults.ts'
-import { flags, hasFlag, type Flag } from '#etcd/settings/flags.ts'
 import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
-import type { FoundProcess } from '#found/processes.ts'
+import type { UnmanagedProcess } from '#found/processes.ts'
 import type { Node } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { seededRandom, testSeed } from '../../../instruments/seeded.ts'
+import { usualRelease, wantedReleases } from '../../../lab/releases/versions.ts'
 import { isLongRun } from '../../../long-run.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
 import { survey } from './samples.ts'
@@ -71,61 +72,59 @@ const subjects: [RegExp, RegExp][] = [
   [/^config-file$/, /configuration file/],
 ]
 
-test.each(isLongRun ? ['3.3.25', '3.4.23', '3.4.45', '3.5.16', '3.5.30', '3.6.18', '3.7.5'] : ['3.6.18'])(
-  'each setting of etcd %s is kept or reported',
-  async (version) => {
-    const table = [
-      ...Object.entries<Flag>(flags).filter(([name, flag]) => name !== 'version' && hasFlag(flag, version)),
-      unknown,
-    ]
-    const lost: string[] = []
-    // Each flag occurs once, together with three random ones.
-    for (const entry of table) {
-      const drawn = new Map([pick(table), pick(table), pick(table), entry])
-      const scheme = pick(['http', 'https'] as const)
-      const set = {
-        ...usualFlags(1, scheme),
-        ...Object.fromEntries([...drawn].map(([name, flag]) => [name, pick(valuesOf(name, flag))])),
-      }
-      const member = await started(1, {}, { ...files, version, ...pick([asFlagsAndVariables, asFile])(set) })
-      const { cluster, differences, obstacles } = compared(member)
-      const node = cluster.nodes[0] as Node
-      const context = { state: 'existing', token: '', architecture: 'amd64', unit: '', trust: [] } as const
-      const { text, environment: later } = memberEnv(clusterOn(cluster, node), node, context)
-      const reported = [
-        ...differences.map(({ subject }) => subject),
-        ...[...obstacles, ...obstaclesTo(survey(member), new Date())].map(({ message }) => message),
-      ].join('\n')
-      for (const [name, flag] of drawn) {
-        const value = set[name] ?? ''
-        const future = later[envName(name)] ?? defaultOf(name, version)
-        const hasTls = (name.startsWith('peer') ? set['listen-peer-urls'] : set['listen-client-urls'])?.includes(
-          'https:',
-        )
-        const isKept =
-          same(future, value) ||
-          // The gates of the protections that were off are written out.
-          (name === 'feature-gates' &&
-            same(future?.replaceAll(/,(InitialCorrupt|CompactHash)Check=false/g, ''), value)) ||
-          withoutEffect(name, flag) ||
-          copied.test(name) ||
-          (name === 'initial-advertise-peer-urls' && text.includes(value.replace(/^https?/, ''))) ||
-          (/cert-(auth|allowed)/.test(name) && hasTls !== true) ||
-          (name.endsWith('auto-tls') && (hasTls !== true || name.replace('auto-tls', 'cert-file') in set)) ||
-          (/client-(cert|key)-file$/.test(name) && value === set[name.replace('client-', '')]) ||
-          // The CA alone demands the same of peers; in 3.3 only as peer-ca-file.
-          (name === 'peer-client-cert-auth' && (!version.startsWith('3.3') || 'peer-ca-file' in set))
-        const subject =
-          subjects.find(([pattern]) => pattern.test(name))?.[1] ?? (name.endsWith('cert-auth') ? /s need|login/ : /$^/)
-        const isReported = reported.includes(name) || reported.includes(envName(name)) || subject.test(reported)
-        if (!isKept && !isReported) lost.push(`${name}=${value} became ${future} in ${JSON.stringify(set)}`)
-      }
-    }
-    expect(lost).toEqual([])
-  },
-)
+/** The lab's releases, which include all of `labRelease`, and a late 3.4, which the lab lacks. */
+const releases = [...wantedReleases.map(({ version }) => version), '3.4.45']
 
-function asFlagsAndVariables(set: Record<string, string>): Partial<FoundProcess> {
+test.each(isLongRun ? releases : [usualRelease])('each setting of etcd %s is kept or reported', async (version) => {
+  const table = [
+    ...Object.entries<Flag>(flags).filter(([name, flag]) => name !== 'version' && hasFlag(flag, version)),
+    unknown,
+  ]
+  const lost: string[] = []
+  // Each flag occurs once, together with three random ones.
+  for (const entry of table) {
+    const drawn = new Map([pick(table), pick(table), pick(table), entry])
+    const scheme = pick(['http', 'https'] as const)
+    const set = {
+      ...usualFlags(1, scheme),
+      ...Object.fromEntries([...drawn].map(([name, flag]) => [name, pick(valuesOf(name, flag))])),
+    }
+    const member = await started(1, {}, { ...files, version, ...pick([asFlagsAndVariables, asFile])(set) })
+    const { cluster, differences, obstacles } = compared(member)
+    const node = cluster.nodes[0] as Node
+    const context = { state: 'existing', token: '', architecture: 'amd64', unit: '', trust: [] } as const
+    const { text, environment: later } = memberEnv(clusterOn(cluster, node), node, context)
+    const reported = [
+      ...differences.map(({ subject }) => subject),
+      ...[...obstacles, ...obstaclesTo(survey(member), new Date())].map(({ message }) => message),
+    ].join('\n')
+    for (const [name, flag] of drawn) {
+      const value = set[name] ?? ''
+      const future = later[envName(name)] ?? defaultOf(name, version)
+      const hasTls = (name.startsWith('peer') ? set['listen-peer-urls'] : set['listen-client-urls'])?.includes('https:')
+      const isKept =
+        same(future, value) ||
+        // The gates of the protections that were off are written out.
+        (name === 'feature-gates' &&
+          same(future?.replaceAll(/,(InitialCorrupt|CompactHash)Check=false/g, ''), value)) ||
+        withoutEffect(name, flag) ||
+        copied.test(name) ||
+        (name === 'initial-advertise-peer-urls' && text.includes(value.replace(/^https?/, ''))) ||
+        (/cert-(auth|allowed)/.test(name) && hasTls !== true) ||
+        (name.endsWith('auto-tls') && (hasTls !== true || name.replace('auto-tls', 'cert-file') in set)) ||
+        (/client-(cert|key)-file$/.test(name) && value === set[name.replace('client-', '')]) ||
+        // The CA alone demands the same of peers; in 3.3 only as peer-ca-file.
+        (name === 'peer-client-cert-auth' && (!version.startsWith('3.3') || 'peer-ca-file' in set))
+      const subject =
+        subjects.find(([pattern]) => pattern.test(name))?.[1] ?? (name.endsWith('cert-auth') ? /s need|login/ : /$^/)
+      const isReported = reported.includes(name) || reported.includes(envName(name)) || subject.test(reported)
+      if (!isKept && !isReported) lost.push(`${name}=${value} became ${future} in ${JSON.stringify(set)}`)
+    }
+  }
+  expect(lost).toEqual([])
+})
+
+function asFlagsAndVariables(set: Record<string, string>): Partial<UnmanagedProcess> {
   const { flag = [], variable = [] } = Object.groupBy(Object.entries(set), () => pick(['flag', 'variable'] as const))
   return {
     arguments: flag.map(([name, value]) => `--${name}=${value}`),
@@ -134,7 +133,7 @@ function asFlagsAndVariables(set: Record<string, string>): Partial<FoundProcess>
 }
 
 /** The file has sections for TLS, and durations in nanoseconds. JSON is YAML too. */
-function asFile(set: Record<string, string>): Partial<FoundProcess> {
+function asFile(set: Record<string, string>): Partial<UnmanagedProcess> {
   const sections: Record<string, Record<string, string>> = {
     'client-transport-security': {},
     'peer-transport-security': {},

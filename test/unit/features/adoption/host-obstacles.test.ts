@@ -1,17 +1,17 @@
 import { expect, test } from 'vitest'
 
 import { hostNotes, hostObstacles } from '#features/adoption/obstacles/host-obstacles.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
-import { found, survey } from './samples.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
 const unit = { kind: 'unit', name: 'etcd.service', isPackaged: false, isEnabled: false } as const
 const secure = { 'listen-client-urls': 'https://10.0.0.1:2379' }
 
-function etcdWith(parts: Partial<FoundEtcd>): FoundEtcd {
-  return found(1, {}, parts).etcd as FoundEtcd
+function etcdWith(parts: Partial<UnmanagedEtcd>): UnmanagedEtcd {
+  return unmanagedMember(1, {}, parts).etcd as UnmanagedEtcd
 }
 
-test.each<[RegExp, Record<string, string>, Partial<FoundEtcd>]>([
+test.each<[RegExp, Record<string, string>, Partial<UnmanagedEtcd>]>([
   [/also runs sshd.*a unit of its own/, {}, { starter: { kind: 'shared', name: 'ssh.service', others: ['sshd'] } }],
   [/without a unit.*a unit of its own/, {}, { starter: { kind: 'unknown' } }],
   [/no permanent file/, {}, { starter: { ...unit, file: '' } }],
@@ -24,12 +24,14 @@ test.each<[RegExp, Record<string, string>, Partial<FoundEtcd>]>([
   [/member update.*remove peer-auto-tls/, { 'listen-peer-urls': 'https://10.0.0.1:2380', 'peer-auto-tls': 'true' }, {}],
   [/only for its clients.*peer-cert-file.*member update/, secure, {}],
 ])('names the obstacle and its steps: %s', (expected, settings, parts) => {
-  const texts = hostObstacles(survey(found(1, settings, parts), found(2))).map((each) => `${each.message} ${each.next}`)
+  const texts = hostObstacles(survey(unmanagedMember(1, settings, parts), unmanagedMember(2))).map(
+    (each) => `${each.message} ${each.next}`,
+  )
   expect(texts).toEqual([expect.stringMatching(expected)])
 })
 
 test('auto-tls without an https listener is no obstacle', () => {
-  expect(hostObstacles(survey(found(1, { 'auto-tls': 'true', 'peer-auto-tls': 'true' })))).toEqual([])
+  expect(hostObstacles(survey(unmanagedMember(1, { 'auto-tls': 'true', 'peer-auto-tls': 'true' })))).toEqual([])
 })
 
 test('the notes name what happens to the previous unit, once for equal hosts', () => {

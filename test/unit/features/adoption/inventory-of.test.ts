@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 
-import { inventoryOf, inventoryText } from '#features/adoption/inventory/inventory-of.ts'
+import { inventoryOf, adoptedInventoryText } from '#features/adoption/inventory/inventory-of.ts'
 import { resolved } from '../../inventory/samples.ts'
-import { found, survey } from './samples.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
 const about = { cluster: 'prod', ssh: undefined }
 
@@ -10,7 +10,7 @@ test('writes only what differs from the defaults, and it is a valid inventory', 
   const raw = inventoryOf(
     survey(
       ...[1, 2, 3].map((index) =>
-        found(index, { 'listen-client-urls': `http://10.0.0.${index}:2379,http://127.0.0.1:2379` }),
+        unmanagedMember(index, { 'listen-client-urls': `http://10.0.0.${index}:2379,http://127.0.0.1:2379` }),
       ),
     ),
     about,
@@ -34,7 +34,10 @@ test('writes only what differs from the defaults, and it is a valid inventory', 
 
 test('settings that all members share are written once, others at their node', () => {
   const common = { 'snapshot-count': '10000', metrics: 'basic', 'initial-cluster-token': 'x' }
-  const raw = inventoryOf(survey(found(1, { ...common, 'log-level': 'debug' }), found(2, common)), about)
+  const raw = inventoryOf(
+    survey(unmanagedMember(1, { ...common, 'log-level': 'debug' }), unmanagedMember(2, common)),
+    about,
+  )
   expect(raw).toMatchObject({
     settings: { 'snapshot-count': 10_000 },
     nodes: { s1: { settings: { 'log-level': 'debug' } }, s2: { address: '10.0.0.2' } },
@@ -43,24 +46,30 @@ test('settings that all members share are written once, others at their node', (
 })
 
 test('directories that differ are written at their nodes', () => {
-  const raw = inventoryOf(survey(found(1, {}, { dataDir: '/data/a' }), found(2, {}, { dataDir: '/data/b' })), about)
+  const raw = inventoryOf(
+    survey(unmanagedMember(1, {}, { dataDir: '/data/a' }), unmanagedMember(2, {}, { dataDir: '/data/b' })),
+    about,
+  )
   expect(raw).toMatchObject({ nodes: { s1: { paths: { data: '/data/a' } }, s2: { paths: { data: '/data/b' } } } })
 })
 
 test("members that share etcd's default name get names of their own", () => {
-  const same = [found(1), found(2)].map((member) => ({ ...member, entry: { ...member.entry, name: 'default' } }))
+  const same = [unmanagedMember(1), unmanagedMember(2)].map((member) => ({
+    ...member,
+    entry: { ...member.entry, name: 'default' },
+  }))
   expect(Object.keys(inventoryOf(survey(...same), about)['nodes'] ?? {})).toEqual(['node1', 'node2'])
 })
 
 test('the unit gets a name that no other unit of the hosts has', () => {
   const starter = { kind: 'unit', name: 'etcd-prod.service', file: '', isPackaged: false, isEnabled: true } as const
-  expect(inventoryOf(survey(found(1, {}, { starter })), about)).toMatchObject({
+  expect(inventoryOf(survey(unmanagedMember(1, {}, { starter })), about)).toMatchObject({
     service: { name: 'etcd-prod-adopted' },
   })
 })
 
 test('text from hosts stays text in the file', () => {
   const odd = "'}); process.exit(); ({ a: '"
-  const text = inventoryText(inventoryOf(survey(found(1, {}, { dataDir: odd })), about), 'found')
+  const text = adoptedInventoryText(inventoryOf(survey(unmanagedMember(1, {}, { dataDir: odd })), about), 'found')
   expect(text).toContain(JSON.stringify(odd).slice(1, -1).replaceAll("'", "\\'"))
 })

@@ -3,38 +3,40 @@ import { expect, test } from 'vitest'
 import { DeployError } from '#base/errors.ts'
 import { expiredPeers } from '#features/adoption/obstacles/expired-peers.ts'
 import { obstaclesTo } from '#features/adoption/obstacles/obstacles.ts'
-import type { Survey, SurveyedMember } from '#features/adoption/survey/survey.ts'
+import type { ClusterSurvey, SurveyedMember } from '#features/adoption/survey/survey.ts'
 import { newCa, started, tlsFiles, usualFlags } from './compared.ts'
-import { found, survey } from './samples.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
-function messages(of: Survey): string[] {
+function messages(of: ClusterSurvey): string[] {
   return obstaclesTo(of, new Date('2026-12-23T00:00:00Z')).map(({ message }) => message)
 }
 
 test('a cluster as guides leave it has none', () => {
-  expect(messages(survey(found(1), found(2), found(3)))).toEqual([])
+  expect(messages(survey(unmanagedMember(1), unmanagedMember(2), unmanagedMember(3)))).toEqual([])
 })
 
 test.each<[RegExp, SurveyedMember]>([
-  [/in a container/, found(1, {}, { starter: { kind: 'container' } })],
-  [/its data was deleted/, found(1, {}, { isDeleted: true, data: undefined })],
-  [/does not have its data directory/, found(1, {}, { data: undefined })],
-  [/ports 2379 and 4001/, found(1, { 'listen-client-urls': 'http://10.0.0.1:2379,http://10.0.0.1:4001' })],
-  [/auto-tls/, found(1, { 'auto-tls': 'true', 'listen-client-urls': 'https://10.0.0.1:2379' })],
-  [/TLS only for its peers/, found(1, { 'listen-peer-urls': 'https://10.0.0.1:2380' })],
-  [/certificates cannot be read/, found(1, { 'listen-peer-urls': 'https:', 'listen-client-urls': 'https:' })],
-  [/force-new-cluster/, found(1, { 'force-new-cluster': 'true' })],
-  [/its host is not known/, { ...found(1), etcd: undefined }],
+  [/in a container/, unmanagedMember(1, {}, { starter: { kind: 'container' } })],
+  [/its data was deleted/, unmanagedMember(1, {}, { isDeleted: true, data: undefined })],
+  [/does not have its data directory/, unmanagedMember(1, {}, { data: undefined })],
+  [/ports 2379 and 4001/, unmanagedMember(1, { 'listen-client-urls': 'http://10.0.0.1:2379,http://10.0.0.1:4001' })],
+  [/auto-tls/, unmanagedMember(1, { 'auto-tls': 'true', 'listen-client-urls': 'https://10.0.0.1:2379' })],
+  [/TLS only for its peers/, unmanagedMember(1, { 'listen-peer-urls': 'https://10.0.0.1:2380' })],
+  [/certificates cannot be read/, unmanagedMember(1, { 'listen-peer-urls': 'https:', 'listen-client-urls': 'https:' })],
+  [/force-new-cluster/, unmanagedMember(1, { 'force-new-cluster': 'true' })],
+  [/its host is not known/, { ...unmanagedMember(1), etcd: undefined }],
 ])('names the obstacle: %s', (expected, member) => {
-  expect(messages(survey(member, found(2)))).toEqual([expect.stringMatching(expected)])
+  expect(messages(survey(member, unmanagedMember(2)))).toEqual([expect.stringMatching(expected)])
 })
 
 test('members of two releases must finish their upgrade first', () => {
-  expect(messages(survey(found(1), found(2, {}, { version: '3.6.18' })))).toEqual(['the members run 3.5.21 and 3.6.18'])
+  expect(messages(survey(unmanagedMember(1), unmanagedMember(2, {}, { version: '3.6.18' })))).toEqual([
+    'the members run 3.5.21 and 3.6.18',
+  ])
 })
 
 test('keys of the v2 API prevent etcd 3.6 from starting, but not 3.5', () => {
-  const [old, current] = [survey(found(1)), survey(found(1, {}, { version: '3.6.18' }))]
+  const [old, current] = [survey(unmanagedMember(1)), survey(unmanagedMember(1, {}, { version: '3.6.18' }))]
   expect(messages({ ...old, v2Keys: ['/a'] })).toEqual([])
   expect(messages({ ...current, v2Keys: ['/a'] })).toHaveLength(1)
 })
@@ -44,7 +46,10 @@ test.each([
   [new DeployError({ code: 'ssh-login-failed', message: '' }), 'could not be read', false],
   [new DeployError({ code: 'ssh-unreachable', message: '' }), 'does not answer', true],
 ])('the advice for an unread host works beside the new inventory: %#', (error, message, mayBeLost) => {
-  const [obstacle] = obstaclesTo(survey({ ...found(1), etcd: undefined, error }, found(2)), new Date())
+  const [obstacle] = obstaclesTo(
+    survey({ ...unmanagedMember(1), etcd: undefined, error }, unmanagedMember(2)),
+    new Date(),
+  )
   expect(obstacle?.message).toContain(message)
   expect(obstacle?.next).toContain('delete the new inventory, and run adopt again with --nodes s1=ADDRESS')
   expect(obstacle?.next.includes('member remove')).toBe(mayBeLost)

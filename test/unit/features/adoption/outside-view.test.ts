@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
 
-import type { FoundMember } from '#etcd/found-member.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
 import { checkLines, differencesIn } from '#features/adoption/conversion/outside-view.ts'
 
-const member: FoundMember = {
+const member: UnmanagedMember = {
   pid: '7',
   starter: { kind: 'unknown' },
   executable: '/usr/bin/etcd',

@@ -3,9 +3,9 @@ import { expect, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import { usableInventory } from '#features/adoption/inventory/valid-inventory.ts'
 import { Agreement } from '#features/adoption/own/agreement.ts'
-import { withFiles } from '#features/adoption/own/from-files.ts'
-import { entryOf, inventoryOfUnits } from '#features/adoption/own/from-units.ts'
-import { ownUnit } from '#features/adoption/own/units.ts'
+import { completeFromFiles } from '#features/adoption/own/from-files.ts'
+import { entryFromUnit, inventoryOfUnits } from '#features/adoption/own/from-units.ts'
+import { managedUnit } from '#features/adoption/own/units.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { minimal } from '../../inventory/samples.ts'
 import { deploy, onController, type Deployed } from '../../observe/deployed-hosts.ts'
@@ -15,12 +15,12 @@ function writtenAgain(of: Cluster, { hosts }: Deployed, members = hosts.size) {
   const at = layoutOf(of)
   const read = [...hosts.values()].map(({ files, addresses }) => {
     const [unit = '', env = ''] = [at.unit, at.env].map((path) => files.get(path)?.text)
-    const own = ownUnit(of.service.name, of.version, unit, env) ?? expect.fail()
-    return { entry: entryOf(own), address: addresses[0]?.address ?? '', unit: own }
+    const own = managedUnit(of.service.name, of.version, unit, env) ?? expect.fail()
+    return { entry: entryFromUnit(own), address: addresses[0]?.address ?? '', unit: own }
   })
   const agreement = new Agreement(members)
   const units = inventoryOfUnits(of.name, read, agreement)
-  const raw = withFiles(units, usableInventory(units, of.file).cluster, hosts, agreement)
+  const raw = completeFromFiles(units, usableInventory(units, of.file).cluster, hosts, agreement)
   return { raw, disputed: [...agreement.disputed] }
 }
 
@@ -31,6 +31,8 @@ test.each<Record<string, unknown>>([
   { tls: { mode: 'off' } },
   { version: '3.4.37', tls: { mode: 'server', certificates: 'shared', sans: ['etcd.example.org', '10.9.9.9'] } },
   { tls: { leafDays: 365 } },
+  { metricsPort: 2381 },
+  { settings: { 'listen-metrics-urls': 'http://0.0.0.0:2381' } },
   { tls: { clientCertAuth: false, key: 'ecdsa-p384', subject: { organization: 'Example' }, leafDays: 90, caYears: 3 } },
   {
     settings: { 'heartbeat-interval': 100, 'quota-backend-bytes': 2 ** 33, 'enable-pprof': true },

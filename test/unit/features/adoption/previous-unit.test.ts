@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 
 import { unitText } from '#deployed/service/unit.ts'
-import { ownUnit } from '#features/adoption/own/units.ts'
-import { readProcesses, type FoundProcess } from '#found/processes.ts'
+import { managedUnit } from '#features/adoption/own/units.ts'
+import { readProcesses, type UnmanagedProcess } from '#found/processes.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { compared, started, usualFlags } from './compared.ts'
 
-function withUnit(index: number, lines: string[], facts: string[] = [], parts: Partial<FoundProcess> = {}) {
+function withUnit(index: number, lines: string[], facts: string[] = [], parts: Partial<UnmanagedProcess> = {}) {
   const output = ['process 7', ...lines.map((line) => `directive ${line}`), ...facts].join('\n')
   const { tuning, dependencies = [], directives = [], variables = [] } = readProcesses(output)[0] ?? expect.fail()
   return started(index, usualFlags(index, 'http'), { tuning, dependencies, directives, variables, ...parts })
@@ -23,7 +23,7 @@ test('dependencies reach the section [Unit] of the new unit, from which adopt ca
   const node = cluster.nodes[0] ?? expect.fail()
   const text = unitText(clusterOn(cluster, node), node, 252)
   expect(text).toContain('[Unit]\nAfter=vpn.service\nRequires=vpn.service\nAfter=disk.service\n[Service]\nNice=1\n')
-  expect(ownUnit('etcd', '3.5.21', text, 'ETCD_NAME=s1\n')?.dropIn).toEqual(cluster.service.dropIn)
+  expect(managedUnit('etcd', '3.5.21', text, 'ETCD_NAME=s1\n')?.dropIn).toEqual(cluster.service.dropIn)
   expect(rows(result)).toEqual([])
 })
 

@@ -4,13 +4,13 @@ import { installerOf } from '#features/adoption/conversion/installer.ts'
 import { differenceLines } from '#features/adoption/differences/difference-lines.ts'
 import { adoptJson, reportLines } from '#features/adoption/report.ts'
 import { compared, newCa, started, tlsFiles, usualFlags } from './compared.ts'
-import { found, survey } from './samples.ts'
+import { unmanagedMember, survey } from './samples.ts'
 
 test.each([
   ['s1', '  s1 (10.0.0.1): etcd'],
   ['default', '  default (10.0.0.1, node1 in the inventory): etcd'],
 ])('the member %s is introduced with all names that the report uses for it', (name, line) => {
-  const member = found(1)
+  const member = unmanagedMember(1)
   const all = survey({ ...member, entry: { ...member.entry, name } })
   expect(reportLines(all, adoptJson(all, [], 'inventory.ts'))[1]).toContain(line)
 })
@@ -19,7 +19,7 @@ test.each([
   ['https', 'with TLS, by certificates that etcd has signed itself'],
   ['http', 'without TLS'],
 ])('a member with auto-tls and %s runs %s', (scheme, line) => {
-  const all = survey(found(1, { 'auto-tls': 'true', 'listen-client-urls': `${scheme}://10.0.0.1:2379` }))
+  const all = survey(unmanagedMember(1, { 'auto-tls': 'true', 'listen-client-urls': `${scheme}://10.0.0.1:2379` }))
   expect(reportLines(all, adoptJson(all, [], 'inventory.ts'))[2]).toContain(line)
 })
 
@@ -44,6 +44,6 @@ test.each([
   ['/etc/ssl/etcd/ssl/etcd.pem', '/etc/ssl/etcd/ssl/ca.pem', undefined],
   ['/etc/ssl/etcd/ssl/member-a.pem', '/etc/ssl/etcd/ssl/ca.pem', 'kubespray'],
 ])('%s beside %s is a sign of %s', (server, path, tool) => {
-  const { etcd } = found(1, { 'cert-file': server }, { certificates: [{ path, chain: [] }] })
+  const { etcd } = unmanagedMember(1, { 'cert-file': server }, { certificates: [{ path, chain: [] }] })
   expect(installerOf(etcd ?? expect.fail())).toBe(tool)
 })

@@ -1,14 +1,15 @@
-import type { Survey, SurveyedMember } from '#features/adoption/survey/survey.ts'
-import type { FoundEtcd } from '#found/etcd.ts'
+import type { ClusterSurvey, SurveyedMember } from '#features/adoption/survey/survey.ts'
+import type { UnmanagedEtcd } from '#found/etcd.ts'
 
 /** A member without TLS, as a guide leaves it. */
-export function found(
+export function unmanagedMember(
   index: number,
   settings: Record<string, string> = {},
-  parts: Partial<FoundEtcd> = {},
+  parts: Partial<UnmanagedEtcd> = {},
 ): SurveyedMember {
   const address = `10.0.0.${index}`
-  const [peer, client] = [`http://${address}:2380`, `http://${address}:2379`]
+  const peer = `http://${address}:2380`
+  const client = `http://${address}:2379`
   return {
     entry: { id: `a${index}`, name: `s${index}`, peerUrls: [peer], clientUrls: [client], isLearner: false },
     address,
@@ -47,6 +48,6 @@ export function found(
   }
 }
 
-export function survey(...members: SurveyedMember[]): Survey {
+export function survey(...members: SurveyedMember[]): ClusterSurvey {
   return { clusterId: 'c1', members, isAuthOn: false, v2Keys: [], besides: [] }
 }

@@ -1,6 +1,6 @@
 import { Secret } from '#base/secret.ts'
 import { differing } from '#desired/file.ts'
-import { hostsPkiOf } from '#features/adoption/takeback/hosts-pki.ts'
+import { assembleHostsPki } from '#features/adoption/takeback/hosts-pki.ts'
 import { knownCas } from '#features/adoption/takeback/known-cas.ts'
 import { takingBack } from '#features/adoption/takeback/run.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -10,7 +10,7 @@ import type { Certificate } from '#pki/certificate.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import { casWithoutKey, withPendingCa } from '#pki/takeback/generations.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
-import { ownChange } from '#session/stages/scope.ts'
+import { singleChange } from '#session/stages/scope.ts'
 import { openState } from '#state/state.ts'
 import { storeOf } from '../../observe/deployed-hosts.ts'
 import { notBefore } from '../../pki/samples.ts'
@@ -21,7 +21,7 @@ export const ownCa = { key: 'ecdsa-p256', subject: {}, years: 10, notBefore } as
 export async function takeBack(
   cluster: Cluster,
   observed: ObservedState,
-  given: readonly KeyPair[] = [],
+  suppliedCas: readonly KeyPair[] = [],
   named: readonly Certificate[] = [],
 ) {
   const keys = reachedHosts(observed).map(
@@ -35,17 +35,17 @@ export async function takeBack(
     members,
     unconfirmed,
     warnings,
-  } = await hostsPkiOf(cluster, observed, new Map(keys), knownCas(before, named))
+  } = await assembleHostsPki(cluster, observed, new Map(keys), knownCas(before, named))
   const pki = { ...held, generations: withPendingCa(held.generations, before) }
-  const sources = { authorities: before?.authorities ?? [], given, signer: cluster.pki.signer }
+  const sources = { authorities: before?.authorities ?? [], given: suppliedCas, signer: cluster.pki.signer }
   const addsCa = casWithoutKey(pki.generations.at(-1) ?? pki.present, sources).length > 0
   const times = crlTimes(cluster, new Date())
   const clients = Object.keys(cluster.tls.clients)
   await state.rebuildPki({
     hosts: pki,
-    given,
+    given: suppliedCas,
     clients,
-    own: ownCa,
+    newCa: ownCa,
     addsCa,
     at: new Date().toISOString(),
     crlTimes: times,
@@ -61,22 +61,27 @@ export async function takeBack(
 }
 
 /** Prepares the run for hosts that were `judged` when `pki/` was rebuilt. The revocation lists always change. */
-export async function changesOf(cluster: Cluster, judged: ObservedState, now: ObservedState, on?: ReadonlySet<string>) {
+export async function changesOf(
+  cluster: Cluster,
+  judged: ObservedState,
+  current: ObservedState,
+  selectedNodes?: ReadonlySet<string>,
+) {
   const change = takingBack(judged)
   const { signal } = new AbortController()
   const about = {
     cluster,
     emit: () => {},
     signal,
-    scope: ownChange,
-    on,
+    scope: singleChange,
+    on: selectedNodes,
     uses: { binaries: false, secretsOf: [] },
   } as const
   const provider = await EtcdProvider.open({ ...about, ...change }, openState(cluster))
-  const hosts = new Map([...now.hosts].map(([name, host]) => [name, change.correct?.(cluster, name, host) ?? host]))
+  const hosts = new Map([...current.hosts].map(([name, host]) => [name, change.correct?.(cluster, name, host) ?? host]))
   const desired = await provider.prepare({ hosts }, { purpose: 'apply' })
-  const changed = reachedHosts(now).flatMap(([name, host]) => {
-    const member = on?.has(name) === false ? undefined : desired?.members.get(name)
+  const changed = reachedHosts(current).flatMap(([name, host]) => {
+    const member = selectedNodes?.has(name) === false ? undefined : desired?.members.get(name)
     const files =
       member === undefined ? [] : [...member.certificates.flatMap((group) => group.files), member.env, member.unit]
     return differing(host, files).map(({ path }) => `${name} ${path.split('/').at(-1)}`)

@@ -16,6 +16,7 @@ import { readCrl } from '#pki/revocation/read-crl.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkPkiCurrent } from '#preflight/certificates/pki-current.ts'
 import { openState } from '#state/state.ts'
+import { coded } from '../../../facts.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { deploy, onController, storeOf, withFile, type Deployed } from '../../observe/deployed-hosts.ts'
 import { away, cluster } from '../../observe/samples.ts'
@@ -265,7 +266,7 @@ test('every other copy of pki/ learns who has taken the cluster back', async () 
   const after = withFile(hosts, 'node2', at.takenBack, record)
   expect(await checkPkiCurrent(old, after, store)).toEqual([])
   expect(errorsOf(await checkPkiCurrent(lost, after, await storeOf(lost)))).toMatchObject([
-    { code: 'pki-outdated', message: expect.stringContaining('ben@laptop has taken the cluster back') },
+    coded('pki-outdated', 'ben@laptop'),
   ])
 })
 
@@ -273,7 +274,9 @@ test('the pki/ of another cluster is refused, but not one from before a restore'
   const { lost } = await formed()
   const [store, other] = [await storeOf(lost), (await sampleCa()).certificate]
   const trusting = (ca: typeof other) => [{ server: ca, peer: ca, client: ca }]
-  expect(() => refuseOtherPki(store, 'dd', trusting(other))).toThrow('belongs to another cluster')
+  expect(() => refuseOtherPki(store, 'dd', trusting(other))).toThrow(
+    expect.objectContaining(coded('pki-of-another', 'dd')),
+  )
   refuseOtherPki(store, 'dd', trusting(store.ca()))
   const { records } = (await takeBack(lost, await deploy(onController(lost, 'copied'), 'dd'))).store
   expect([records.formed?.clusterId, records.closed.map(({ clusterId }) => clusterId)]).toEqual(['dd', ['cc']])

@@ -23,11 +23,17 @@ test.each([
   ['apiserver', 'kube', 'server', 'has no user'],
   ['apiserver', 'other', 'mutual', 'auth.users lacks other'],
   ['kube', undefined, 'mutual', 'has no user'],
+  ['d', undefined, 'mutual', 'has no user'],
   ['app', 'idle', 'mutual', 'has no role'],
   ['app', 'by-hand', 'mutual', undefined],
 ])('auth enable on the client %s with the common name %s and tls.mode %s: %s', (name, cn, mode, line) => {
   const lines = lockedOut(cluster({ tls: { mode } }), authOf(auth), [{ name, cn }], ['by-hand'])
   expect(lines).toEqual(line === undefined ? [] : [expect.stringContaining(line)])
+})
+
+test.each(['app2', 'app-new'])('the user %s counts as the login of the client app', (user) => {
+  const replaced = authOf({ ...auth, users: { [user]: { roles: ['db'], password } } })
+  expect(lockedOut(cluster({ tls: { mode: 'mutual' } }), replaced, [{ name: 'app', cn: undefined }], [])).toEqual([])
 })
 
 test.each([

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest'
 import { usageError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import { changesOf } from '#features/auth/users/changes.ts'
-import { nothingFound } from '#features/auth/users/compare.ts'
-import { differencesOf, type Difference } from '#features/auth/users/differences.ts'
+import { emptyAuth } from '#features/auth/users/compare.ts'
+import { authDifferences, type AuthDifference } from '#features/auth/users/differences.ts'
 import { authOptionsOf } from '#features/auth/users/inventory-value.ts'
 import type { Password } from '#features/auth/users/passwords.ts'
 import type { RoleOptions } from '#inventory/define.ts'
 import { cluster } from '../../observe/samples.ts'
-import { authOf, foundWith } from './samples.ts'
+import { authOf, authWith } from './samples.ts'
 
-const lines = (all: Difference[]): string[] =>
+const lines = (all: AuthDifference[]): string[] =>
   all.map((each) => ('args' in each ? each.args.join(' ') : `${each.kind} ${each.user}`))
 
 test.each<[string, RoleOptions, RoleOptions, string[]]>([
@@ -39,13 +39,13 @@ test.each<[string, RoleOptions, RoleOptions, string[]]>([
     ['revoke-permission --prefix -- r /a/', 'grant-permission --prefix -- r read /a/'],
   ],
 ])('permissions: %s', (_, desired, found, expected) => {
-  const all = differencesOf(authOf({ roles: { r: desired } }), foundWith({ r: found }), new Map())
+  const all = authDifferences(authOf({ roles: { r: desired } }), authWith({ r: found }), new Map())
   expect(lines(all)).toEqual(expected.map((line) => `role ${line}`))
 })
 
 test('a new cluster gets roles before users, and root too', () => {
   const auth = authOf({ roles: { r: {} }, users: { u: { roles: ['r'] } } })
-  expect(lines(differencesOf(auth, nothingFound, new Map()))).toEqual([
+  expect(lines(authDifferences(auth, emptyAuth, new Map()))).toEqual([
     'role add -- root',
     'role add -- r',
     'new-user u',
@@ -56,8 +56,8 @@ test('a new cluster gets roles before users, and root too', () => {
 })
 
 test('undeclared users and roles are deletions, whatever their names are', () => {
-  const found = foundWith({ root: {}, toString: {} }, { constructor: [], u: ['toString'] })
-  const all = differencesOf(authOf({ users: { u: { roles: [] } } }), found, new Map())
+  const found = authWith({ root: {}, toString: {} }, { constructor: [], u: ['toString'] })
+  const all = authDifferences(authOf({ users: { u: { roles: [] } } }), found, new Map())
   expect(all.map(({ kind, what }) => `${kind}: ${what}`)).toEqual([
     'request: take the role toString from u',
     'deletion: delete the user constructor',
@@ -77,13 +77,13 @@ test.each<[Password, string[], string[]]>([
   [{ kind: 'missing', error }, [], []],
 ])('the password %o of a user that exists, and of a missing one', (password, existing, missing) => {
   const [auth, passwords] = [authOf({ users: { u: { roles: [] } } }), new Map([['u', password]])]
-  expect(lines(differencesOf(auth, foundWith({}, { u: [] }), passwords))).toEqual(existing)
-  expect(lines(differencesOf(auth, foundWith(), passwords))).toEqual(missing)
+  expect(lines(authDifferences(auth, authWith({}, { u: [] }), passwords))).toEqual(existing)
+  expect(lines(authDifferences(auth, authWith(), passwords))).toEqual(missing)
 })
 
 test('the password of root changes last, and travels only in a file whose checksum is salted', () => {
   const passwords = new Map<string, Password>([['root', { kind: 'changed', secret }]])
-  const all = differencesOf(authOf({}), foundWith({}, { old: [] }), passwords)
+  const all = authDifferences(authOf({}), authWith({}, { old: [] }), passwords)
   expect(lines(all)).toEqual(['user delete -- old', 'password root'])
   const of = cluster()
   const [one, other] = [1, 2].map(() => of.nodes.flatMap((node) => changesOf(of, node, all, { isOn: true }))[1]?.script)
@@ -94,9 +94,9 @@ test('the password of root changes last, and travels only in a file whose checks
 
 test('an inventory that is written from etcd has no difference from it, except for keys that are no text', () => {
   const role = { read: ['', { key: 'k' }], write: [{ from: 'a' }], readWrite: ['/é/', { from: 'a', to: 'c' }] }
-  const found = foundWith({ r: role }, { 'system:u': ['r', 'root'] })
+  const found = authWith({ r: role }, { 'system:u': ['r', 'root'] })
   const { unwritable, ...options } = authOptionsOf(found)
-  expect([unwritable, differencesOf(authOf(options), found, new Map())]).toEqual([[], []])
+  expect([unwritable, authDifferences(authOf(options), found, new Map())]).toEqual([[], []])
   const binary = new Map([['r', [{ access: 'read' as const, key: Buffer.of(0xfe), end: Buffer.of() }]]])
   expect(authOptionsOf({ ...found, roles: binary })).toMatchObject({
     roles: { r: {} },

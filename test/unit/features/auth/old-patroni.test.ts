@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { hasPatroniUser, oldAmong } from '#features/auth/tokens/old-patroni.ts'
+import { hasPatroniUser, oldPatroniMembers } from '#features/auth/tokens/old-patroni.ts'
 import { authOf } from './samples.ts'
 
 const member = (name: string, value: string) => ({
@@ -10,9 +10,9 @@ const member = (name: string, value: string) => ({
 
 test('the members of Patroni that keep an outdated token are named with their versions', () => {
   const members = [member('db1', '{"version":"3.0.2"}'), member('db2', '{"version":"3.2.0"}')]
-  expect(oldAmong(members)).toEqual(['/service/db/members/db1: 3.0.2'])
-  expect(oldAmong(members.slice(1))).toEqual([])
-  expect(oldAmong([member('db1', '{}')])).toBeUndefined()
+  expect(oldPatroniMembers(members)).toEqual(['/service/db/members/db1: 3.0.2'])
+  expect(oldPatroniMembers(members.slice(1))).toEqual([])
+  expect(oldPatroniMembers([member('db1', '{}')])).toBeUndefined()
 })
 
 test.each([

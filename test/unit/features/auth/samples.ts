@@ -1,5 +1,5 @@
 import { permissionsOf } from '#features/auth/users/permissions.ts'
-import type { FoundAuth } from '#features/auth/users/read.ts'
+import type { CurrentAuth } from '#features/auth/users/read.ts'
 import type { AuthOptions, RoleOptions } from '#inventory/define.ts'
 import type { Auth } from '#inventory/model.ts'
 import { minimal, resolved } from '../../inventory/samples.ts'
@@ -11,7 +11,7 @@ export function authOf(options: AuthOptions): Auth {
 }
 
 /** An etcd with the user root, and these. */
-export function foundWith(roles: Record<string, RoleOptions> = {}, users: Record<string, string[]> = {}): FoundAuth {
+export function authWith(roles: Record<string, RoleOptions> = {}, users: Record<string, string[]> = {}): CurrentAuth {
   return {
     isOn: true,
     clusterId: '1',

@@ -8,7 +8,13 @@ import { usageError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import type { Preparing } from '#desired/additions.ts'
 import { isNewCluster, noteNewCluster } from '#features/auth/new-cluster.ts'
-import { keyOf, lacksTokenKey, makeTokenKey, takeTokenKey, tokenAdditions } from '#features/auth/tokens/token-key.ts'
+import {
+  tokenKeyInPki,
+  lacksTokenKey,
+  makeTokenKey,
+  takeTokenKey,
+  tokenAdditions,
+} from '#features/auth/tokens/token-key.ts'
 import { comparePasswords, recordedHashes, recordingPasswords } from '#features/auth/users/passwords.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -106,7 +112,7 @@ test('members may run with an earlier key, but not with one that pki/ does not k
 
 test('a lost key is taken from the hosts only if all members use it', async () => {
   const made = await tokenAdditions(facts('bootstrap', 'one'))
-  const key = new Secret(keyOf(of, store, 'one', undefined) ?? '')
+  const key = new Secret(tokenKeyInPki(of, store, 'one', undefined) ?? '')
   const observed = runningWith(made?.environment)
   const mixed = { hosts: new Map(observed.hosts).set('node2', host(of, 'node2')) }
   for (const [hosts, isTaken] of [
@@ -116,7 +122,7 @@ test('a lost key is taken from the hosts only if all members use it', async () =
     rmSync(join(store.folder, 'auth/token-key.json'))
     expect(await takeTokenKey(of, store, hosts, [new Secret('forged'), key])).toBe(isTaken)
     expect(lacksTokenKey(of, store, hosts)).toBe(false)
-    expect(keyOf(of, store, '', hosts) === key.reveal()).toBe(isTaken)
+    expect(tokenKeyInPki(of, store, '', hosts) === key.reveal()).toBe(isTaken)
   }
 })
 

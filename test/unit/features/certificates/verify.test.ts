@@ -20,5 +20,5 @@ test('a member that still serves its previous certificate at a pause is restarte
   await proveCertificates(sampleSession(session), {}, {} as PkiStore, { operation: 'rotate-certs --ca' })
   const [[restarting, , , running] = []] = vi.mocked(runStages).mock.calls
   expect(restarting?.on).toEqual(new Set(['node1']))
-  expect(running).toEqual({ scope: presentFiles, isCertain: true, operation: 'rotate-certs --ca' })
+  expect(running).toEqual({ scope: presentFiles, locksAtOnce: true, operation: 'rotate-certs --ca' })
 })

@@ -3,12 +3,12 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 
 import { causes } from '#features/diagnose/causes/all.ts'
-import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
+import { conclude, diagnosisExitCode } from '#features/diagnose/conclude.ts'
 import type { HostRecord } from '#features/diagnose/recording.ts'
 import { diagnosisText } from '#features/diagnose/text.ts'
 import { sinceArguments } from '#features/exec/logs/since.ts'
 import { noColors } from '#ui/colors.ts'
-import { found, recorded } from './recorded.ts'
+import { findingsIn, recorded } from './recorded.ts'
 import { everywhere, withLog, type Line } from './with-log.ts'
 
 const election = everywhere(101, 'leader', { peer: 'node2', number: 9 })
@@ -37,7 +37,7 @@ test.each<[string, Line[], string[]]>([
   ['a past drift', [100, 130, 160].flatMap((atS) => everywhere(atS, 'clock-drift', { peer: 'node1', tookMs: 9000 }).slice(1)), ['clocks-differ node1']],
   ['no file descriptors', [[3, 100, 'no-descriptors']], ['file-limit node3']],
 ])('the log of %s', async (_, lines, expected) => {
-  expect(found(await withLog(lines))).toEqual(expected)
+  expect(findingsIn(await withLog(lines))).toEqual(expected)
 })
 
 test('the manual lists the code of each finding', () => {
@@ -75,7 +75,7 @@ test.each<[string, (host: HostRecord) => unknown]>([
 ])('a sample with slow requests shows %s', async (expected, change) => {
   const recording = await withLog(slowFor(5))
   recording.hosts.slice(1, 2).forEach(change)
-  expect(found(recording)).toEqual([expected])
+  expect(findingsIn(recording)).toEqual([expected])
 })
 
 test('a host that was not read gives exit code 4, and no host at all 1', async () => {
@@ -92,7 +92,7 @@ test('a host that was not read gives exit code 4, and no host at all 1', async (
     ...recording,
     hosts: recording.hosts.map((host, at) => (at < count ? unread(host) : host)),
   })
-  expect([0, 1, 3].map((count) => exitCodeOf(conclude(withUnread(count)), withUnread(count)))).toEqual([0, 4, 1])
+  expect([0, 1, 3].map((count) => diagnosisExitCode(conclude(withUnread(count)), withUnread(count)))).toEqual([0, 4, 1])
 })
 
 test('a cause that was worse earlier is still ongoing', async () => {
@@ -104,14 +104,14 @@ test('a cause that was worse earlier is still ongoing', async () => {
 
 test('a period in the past gets no finding about the present', async () => {
   const recording = await recorded('free-pages')
-  expect(found(recording)).toHaveLength(1)
-  expect(found({ ...recording, untilMs: recording.sampled.fromMs - 1000 })).toEqual([])
+  expect(findingsIn(recording)).toHaveLength(1)
+  expect(findingsIn({ ...recording, untilMs: recording.sampled.fromMs - 1000 })).toEqual([])
 })
 
 test('a program that works on another disk is not blamed', async () => {
   const recording = await recorded('neighbour')
   for (const { sample } of recording.hosts) if (sample !== undefined) sample.deviceBytes = sample.etcd?.writtenBytes
-  expect(found(recording)).toEqual(['disk-slow node2'])
+  expect(findingsIn(recording)).toEqual(['disk-slow node2'])
 })
 
 test('a full database is in the headline, and its evidence names the last large writer', async () => {
@@ -128,7 +128,7 @@ test.each<[string, Line[], string[]]>([
 ])('800 writes a second with %s', async (_, lines, expected) => {
   const recording = await withLog(lines)
   for (const { after } of recording.hosts) if (after !== undefined) after.figures.committed += 8000
-  expect(found(recording)).toEqual(expected)
+  expect(findingsIn(recording)).toEqual(expected)
 })
 
 test.each<[Partial<HostRecord>, string[]]>([

@@ -1,21 +1,21 @@
 import { expect, test } from 'vitest'
 
-import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
+import { conclude, diagnosisExitCode } from '#features/diagnose/conclude.ts'
 import { diagnosisText } from '#features/diagnose/text.ts'
 import { effectsText } from '#features/diagnose/wording.ts'
 import { noColors } from '#ui/colors.ts'
 import { incidents } from '../../../incidents/all.ts'
-import { found, recorded } from './recorded.ts'
+import { findingsIn, recorded } from './recorded.ts'
 
 test.each(Object.entries(incidents))('the recording %s gives its findings and no other', async (name, incident) => {
   const recording = await recorded(name)
   const diagnosis = conclude(recording)
   if (incident.expected === undefined) expect(diagnosis.findings).not.toEqual([])
   else {
-    expect(found(recording).toSorted()).toEqual(incident.expected)
+    expect(findingsIn(recording).toSorted()).toEqual(incident.expected)
     for (const { ongoing } of diagnosis.findings) expect(ongoing).toBe(incident.hasEnded !== true)
   }
-  expect(exitCodeOf(diagnosis, recording)).toBe(incident.expected?.length === 0 ? 0 : 4)
+  expect(diagnosisExitCode(diagnosis, recording)).toBe(incident.expected?.length === 0 ? 0 : 4)
   expect(diagnosisText(diagnosis, { colors: noColors })).not.toMatch(/undefined|NaN|Infinity|null/)
 })
 

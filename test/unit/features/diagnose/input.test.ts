@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 
 import { periodOf } from '#features/diagnose/command.ts'
-import { readRecording, refuseTarget } from '#features/diagnose/recording-file.ts'
+import { readRecording, checkRecordingPath } from '#features/diagnose/recording-file.ts'
 import { recorded, recordingFile } from './recorded.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'diagnose-'))
@@ -48,9 +48,9 @@ test('a huge file is refused', async () => {
 })
 
 test('--out replaces only a recording', async () => {
-  await refuseTarget(fileWith(text))
+  await checkRecordingPath(fileWith(text))
   for (const path of [fileWith('export default {}'), folder, join(folder, 'missing/file')])
-    await expect(refuseTarget(path)).rejects.toMatchObject({ exitCode: 2 })
+    await expect(checkRecordingPath(path)).rejects.toMatchObject({ exitCode: 2 })
 })
 
 test('the period is the hour before its end, unless --since names its start', () => {

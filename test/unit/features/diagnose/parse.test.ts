@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { encode, type Field } from '#etcd/kv/protobuf.ts'
+import { encodeProtobuf, type Field } from '#etcd/kv/protobuf.ts'
 import { eventsInLine } from '#features/diagnose/collect/log-lines.ts'
 import { prefixOf, withoutNames } from '#features/diagnose/collect/prefix.ts'
 import { eventsInEntry } from '#features/diagnose/collect/system-lines.ts'
@@ -102,7 +102,7 @@ test('addresses lose their port, and anything else is dropped', () => {
 // oxfmt-ignore
 function frame(index: number, client: string): Buffer {
   const request: Field[] = [[4, [[1, Buffer.from(`/a/${index}`)], [2, Buffer.alloc(50)]]], [100, [[2, Buffer.from(client)]]]]
-  const record = encode([[1, 2], [2, 0], [3, [[1, 0], [2, 1], [3, index], [4, request]]]])
+  const record = encodeProtobuf([[1, 2], [2, 0], [3, [[1, 0], [2, 1], [3, index], [4, request]]]])
   const padding = -record.length & 7
   return Buffer.concat([Buffer.of(record.length, 0, 0, 0, 0, 0, 0, padding && 0x80 + padding), record, Buffer.alloc(padding)])
 }

@@ -13,6 +13,6 @@ export function recorded(name: string): Promise<Recording> {
 }
 
 /** Each finding as its code and its hosts. */
-export function found(recording: Recording): string[] {
+export function findingsIn(recording: Recording): string[] {
   return conclude(recording).findings.map(({ code, hosts }) => [code, ...hosts].join(' '))
 }

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 
-import { conclude, exitCodeOf } from '#features/diagnose/conclude.ts'
+import { conclude, diagnosisExitCode } from '#features/diagnose/conclude.ts'
 import type { Gap, Recording } from '#features/diagnose/recording.ts'
 import { diagnosisText } from '#features/diagnose/text.ts'
 import { noColors } from '#ui/colors.ts'
-import { found, recorded } from './recorded.ts'
+import { findingsIn, recorded } from './recorded.ts'
 import { everywhere, withLog, type Line } from './with-log.ts'
 
 const textOf = (recording: Recording): string => diagnosisText(conclude(recording), { colors: noColors })
 
-const codeOf = (recording: Recording): number => exitCodeOf(conclude(recording), recording)
+const codeOf = (recording: Recording): number => diagnosisExitCode(conclude(recording), recording)
 
 const back = (node: number, atS: number): Line[] => [
   [node, atS - 0.5, 'start'],
@@ -50,7 +50,7 @@ test.each<[string, Line[], string[]]>([
   ['a client without TLS', every(5, 3, [1, 100, 'client-rejected', { address: '10.0.0.9', name: 'no-tls' }]), ['client-rejected node1']],
   ['an alarm that has ended', [...everywhere(100, 'alarm', { name: 'NOSPACE' }), ...everywhere(200, 'alarm-end', { name: 'NOSPACE' })], ['alarm']],
 ])('the log of %s', async (_, lines, expected) => {
-  expect(found(await withLog(lines)).toSorted()).toEqual(expected)
+  expect(findingsIn(await withLog(lines)).toSorted()).toEqual(expected)
 })
 
 test.each<[string, Line[], number]>([
@@ -80,7 +80,7 @@ test.each<[string, number, number | undefined, boolean, boolean]>([
     const recording = await withLog([...twoAtOnce, [1, 109, 'timeout', { count: 9 }]])
     const ms = (seconds: number): number => recording.sinceMs + 1000 * seconds
     recording.history = [{ command, atMs: ms(atS), endedMs: endS && ms(endS), allowsDowntime }]
-    expect(found(recording)).toEqual(isAllowed ? [] : ['member-stopped node2 node3'])
+    expect(findingsIn(recording)).toEqual(isAllowed ? [] : ['member-stopped node2 node3'])
   },
 )
 
@@ -90,12 +90,12 @@ test.each([
 ])('a start of all members after %s before the period', async (command, expected) => {
   const recording = await withLog([1, 2, 3].flatMap((node) => back(node, 900)))
   recording.history = [{ command, atMs: recording.sinceMs - 1e6, endedMs: recording.sinceMs - 9e5 }]
-  expect(found(recording)).toEqual(expected)
+  expect(findingsIn(recording)).toEqual(expected)
 })
 
 test('a learner does not count for the quorum', async () => {
   const recording = await withLog(twoAtOnce)
-  expect(found({ ...recording, voters: ['node1', 'node2', 'a1', 'a2', 'a3'] })).toEqual([])
+  expect(findingsIn({ ...recording, voters: ['node1', 'node2', 'a1', 'a2', 'a3'] })).toEqual([])
 })
 
 test.each<[string, (recording: Recording) => unknown, string[]]>([
@@ -113,7 +113,7 @@ test.each<[string, (recording: Recording) => unknown, string[]]>([
   const recording = await recorded('restart')
   for (const host of recording.hosts) host.events = []
   change(recording)
-  expect(found(recording)).toEqual(expected)
+  expect(findingsIn(recording)).toEqual(expected)
 })
 
 test.each([
@@ -128,7 +128,7 @@ test.each([
   for (const metrics of [first.before, first.after])
     Object.assign(metrics ?? {}, { failures: [{ method, status: 'InvalidArgument', count: 100 }] })
   Object.assign(first.after?.figures ?? {}, { startedAtS: recording.sinceMs / 1000 })
-  expect(found(recording)).toEqual(expected)
+  expect(findingsIn(recording)).toEqual(expected)
 })
 
 test.each([
@@ -143,7 +143,7 @@ test.each([
     first.usesPassword = usesPassword
     Object.assign(first.before ?? {}, { failures: [] })
     Object.assign(first.after ?? {}, { failures: [{ method: 'Status', status: 'InvalidArgument', count }] })
-    expect(found(recording)).toEqual(expected)
+    expect(findingsIn(recording)).toEqual(expected)
   },
 )
 
@@ -154,13 +154,13 @@ test.each([
 ])('%d slow logins a second for 10 s, if our scripts use a password: %s', async (count, usesPassword, isStorm) => {
   const recording = await withLog(every(1, 10, [1, 100, 'slow-answer', { operation: 'login', tookMs: 800, count }]))
   for (const host of recording.hosts) host.usesPassword = usesPassword
-  expect(found(recording).includes('login-storm node1')).toBe(isStorm)
+  expect(findingsIn(recording).includes('login-storm node1')).toBe(isStorm)
 })
 
 test('a few wrong passwords are a storm also if our scripts use a password', async () => {
   const recording = await withLog(every(1, 10, [1, 100, 'login-failed', { count: 3 }]))
   for (const host of recording.hosts) host.usesPassword = true
-  expect(found(recording)).toContain('login-storm node1')
+  expect(findingsIn(recording)).toContain('login-storm node1')
 })
 
 function fail({ hosts: [first] }: Recording, status: string): void {
@@ -172,9 +172,9 @@ test('clients are blamed for the descriptors only if they hold them', async () =
   const recording = await recorded('no-descriptors')
   const { etcd, clients = [] } = recording.hosts[1]?.sample ?? {}
   Object.assign(etcd ?? {}, { descriptors: { used: 1024, limit: 1024 } })
-  expect(found(recording)).toEqual(['file-limit node2'])
+  expect(findingsIn(recording)).toEqual(['file-limit node2'])
   Object.assign(clients[0] ?? {}, { connections: 990 })
-  expect(found(recording)).toEqual(['connections node2'])
+  expect(findingsIn(recording)).toEqual(['connections node2'])
 })
 
 test('a report without findings names the members that no client has reached', async () => {

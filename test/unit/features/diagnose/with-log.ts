@@ -9,9 +9,14 @@ export async function withLog(lines: readonly Line[]): Promise<Recording> {
   const recording = await recorded('idle')
   recording.sinceMs = recording.untilMs - 3_600_000
   for (const [index, host] of recording.hosts.entries()) {
-    const own = lines.filter(([node]) => node === index + 1).toSorted((a, b) => a[1] - b[1])
+    const hostLines = lines.filter(([node]) => node === index + 1).toSorted((a, b) => a[1] - b[1])
     host.completeFromMs = recording.sinceMs
-    host.events = own.map(([, atS, kind, more]) => ({ kind, atMs: recording.sinceMs + 1000 * atS, count: 1, ...more }))
+    host.events = hostLines.map(([, atS, kind, more]) => ({
+      kind,
+      atMs: recording.sinceMs + 1000 * atS,
+      count: 1,
+      ...more,
+    }))
   }
   return recording
 }

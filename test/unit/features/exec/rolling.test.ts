@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 
 import { checkAllHealthy } from '#features/exec/all-healthy.ts'
-import { hostsLeft } from '#features/exec/marks.ts'
-import type { Job } from '#features/exec/rolling-job.ts'
+import { remainingHosts } from '#features/exec/marks.ts'
+import type { RollingJob } from '#features/exec/rolling-job.ts'
 import { checkSameJob } from '#features/exec/rolling.ts'
 import { withAnswer } from '#observe/probe/answers.ts'
 import { beginOperation } from '#session/operation/record.ts'
@@ -22,7 +22,7 @@ test.each([
   [{ node2: 'done' }, null, ['node3', 'node1']],
   [{ node1: 'must-reboot' }, null, ['node1', 'node2', 'node3']],
 ])('with the marks %o and --on %j, the order is %j', (marks, on, order) => {
-  expect(hostsLeft({ on }, marked(marks))).toEqual(order)
+  expect(remainingHosts({ on }, marked(marks))).toEqual(order)
 })
 
 test.each([
@@ -35,10 +35,10 @@ test.each([
   expect(checkAllHealthy(of, marked(marks, down))[0]?.error.host).toBe(missing)
 })
 
-const job: Job = { words: ['echo', 'a b'], sudo: false, reboot: 'never', on: ['node1', 'node2'] }
+const job: RollingJob = { words: ['echo', 'a b'], sudo: false, reboot: 'never', on: ['node1', 'node2'] }
 const record = beginOperation({ name: 'exec --rolling', args: job, finish: 'etcd-deploy exec --rolling --continue' })
 
-test.each<[string, Job | undefined, boolean]>([
+test.each<[string, RollingJob | undefined, boolean]>([
   ['the same command', { ...job, on: ['node2', 'node1'] }, true],
   ['other words', { ...job, words: ['echo', 'a', 'b'] }, false],
   ['another user', { ...job, sudo: true }, false],

@@ -6,17 +6,17 @@ import { itemOf } from '#features/keys/kubernetes/items.ts'
 import { storedObject } from '#features/keys/kubernetes/stored.ts'
 import { actionsOf, openEnd, type ActionJson } from '#features/keys/log/actions.ts'
 import { mostTelling, withRepeats } from '#features/keys/log/changes.ts'
-import { Collector } from '#features/keys/log/collector.ts'
+import { ChangeCollector } from '#features/keys/log/collector.ts'
 import { readWhileInProgress } from '#features/keys/log/follow.ts'
 import { logText } from '#features/keys/log/text.ts'
 import { proposedPrefix } from '#features/keys/mistyped-prefix.ts'
 import { selectionOf } from '#features/keys/selection.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 import { recordedHistory } from './history.ts'
 
 function actions(events: readonly KeyEvent[], prefix = ''): ActionJson[] {
   const selection = selectionOf(prefix, {})
-  const collector = new Collector(selection)
+  const collector = new ChangeCollector(selection)
   collector.add(events)
   return actionsOf(collector, { selection, saved: [], newest: events.at(-1)?.modRevision ?? 0, limit: 20 }).actions
 }
@@ -61,7 +61,7 @@ describe('in a recorded history of Kubernetes', () => {
     ['leaves an action open that still grows', 1, ['--revision', '311']],
   ])('the wait %s', async (_, perRound, ending) => {
     const selection = selectionOf('', {})
-    const collector = new Collector(selection)
+    const collector = new ChangeCollector(selection)
     collector.add(between(238, 330))
     let revision = 330
     const kv = {
@@ -106,7 +106,7 @@ describe('in a recorded history of Kubernetes', () => {
   test('the text names the release, and what holds a namespace', async () => {
     const log = { v: 1, type: 'keys-log', from: 2, to: 429, notListed: 0, actionsNotListed: 0 } as const
     const lists = { missing: [], restores: [], changes: [], actions: actions(history) }
-    const text = logText({ ...log, ...lists }, [], await colorsOf('stdout'))
+    const text = logText({ ...log, ...lists }, [], await loadColorsFor('stdout'))
     expect(text).toMatch(
       /:0\d \S+ +.*deleted the Helm release a\/shop, with 25 objects in 2 namespaces.*\n +4 Widget, /,
     )
@@ -217,7 +217,7 @@ describe('among the keys of other programs', () => {
   })
 
   test('deletions and other changes are listed before heartbeats', () => {
-    const collector = new Collector(selectionOf('', {}))
+    const collector = new ChangeCollector(selectionOf('', {}))
     collector.add(
       eventsOf('-/a', '/service/pg/config', beats(30), Array<string>(30).fill('/service/pg/status'), beats(3)),
     )

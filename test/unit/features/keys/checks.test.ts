@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { checkRoom, limitsOf } from '#features/keys/restore/checks.ts'
-import { requestOf, resumes } from '#features/keys/restore/request.ts'
+import { checkRoomForKeys, limitsOf } from '#features/keys/restore/checks.ts'
+import { readKeyRestoreRequest, resumes } from '#features/keys/restore/request.ts'
 import type { Header } from '#features/keys/restore/undo-file.ts'
 import { baseFor } from '#features/past/moments.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -22,21 +22,21 @@ test('the lowest limits of the members count', () => {
 
 test('a restore may reuse free pages, but must not reach the quota of any member', () => {
   const environment = { ETCD_QUOTA_BACKEND_BYTES: '1000' }
-  expect(checkRoom(members({ environment }), 800, 7)).toEqual([])
-  const [{ error } = {}] = checkRoom(members({ environment }, { environment, inUse: 300 }), 800, 7)
+  expect(checkRoomForKeys(members({ environment }), 800, 7)).toEqual([])
+  const [{ error } = {}] = checkRoomForKeys(members({ environment }, { environment, inUse: 300 }), 800, 7)
   expect(error).toMatchObject({ code: 'keys-exceed-quota', host: 'node2', exitCode: 3 })
   expect(error?.next.join()).toMatch(/snapshot save before.db.*--revision 7.*space --reclaim/)
 })
 
 test.each(['NOSPACE', 'CORRUPT'])('the alarm %s refuses a restore', (alarm) => {
-  expect(checkRoom(members({ errors: [`memberID:1 alarm:${alarm} `] }), 1, undefined)).toHaveLength(1)
+  expect(checkRoomForKeys(members({ errors: [`memberID:1 alarm:${alarm} `] }), 1, undefined)).toHaveLength(1)
 })
 
 test('a relative time resumes a restore only for an hour, and the time that it meant does so always', async () => {
-  const first = await requestOf('/a', { at: '10m ago' })
+  const first = await readKeyRestoreRequest('/a', { at: '10m ago' })
   const header = { command: first.command, typed: first.typed, time: new Date().toISOString() } as Header
-  const again = { ...first, command: (await requestOf('/a', { at: '9m ago' })).command }
-  const printed = await requestOf('/a', { at: first.command.split(' ').at(-1)?.replaceAll("'", '') ?? '' })
+  const again = { ...first, command: (await readKeyRestoreRequest('/a', { at: '9m ago' })).command }
+  const printed = await readKeyRestoreRequest('/a', { at: first.command.split(' ').at(-1)?.replaceAll("'", '') ?? '' })
   const [soon, late] = [Date.now() + 60_000, Date.now() + 2 * 3_600_000]
   expect([resumes(again, header, soon), resumes(again, header, late)]).toEqual([true, false])
   expect(resumes(printed, header, late)).toBe(true)

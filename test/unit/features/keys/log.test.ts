@@ -6,7 +6,7 @@ import { changesIn, mostTelling, withBursts } from '#features/keys/log/changes.t
 import { changeJson } from '#features/keys/log/command.ts'
 import { readEvents } from '#features/keys/log/read.ts'
 import { logText } from '#features/keys/log/text.ts'
-import { colorsOf } from '#ui/colors.ts'
+import { loadColorsFor } from '#ui/colors.ts'
 
 function event(modRevision: number, type: KeyEvent['type'], key: string, version = 2): KeyEvent {
   return { type, key: Buffer.from(key), value: Buffer.of(), modRevision, createRevision: 1, version, lease: 0n }
@@ -64,7 +64,7 @@ test('the text has the times of the marks around a change, and the command for t
   const text = logText(
     { ...log, missing: [...log.missing], restores: [], actions: [], actionsNotListed: 0 },
     ['/apisix/'],
-    await colorsOf('stdout'),
+    await loadColorsFor('stdout'),
   )
   expect(text).toMatch(/7 +2026-03-01 14:06:00–14:08:00 \S+ +.*deleted 1,204 keys !.* +6 +\/apisix\/\\x1b…/)
   expect(text).toMatch(/9 +after 2026-03-01 14:08:00/)

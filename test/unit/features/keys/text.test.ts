@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { encode } from '#etcd/kv/protobuf.ts'
+import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
 import { keyFromText, keyText, valueText } from '#features/keys/key-text.ts'
 import { kubernetesObject } from '#features/keys/kubernetes/label.ts'
 import { storedObject } from '#features/keys/kubernetes/stored.ts'
@@ -41,7 +41,7 @@ test.each(['', '.*', 'a/b', 'Shop', 'a'.repeat(64)])('%j is no namespace', (name
 const text = (value: string): Buffer => Buffer.from(value)
 // oxfmt-ignore
 const builtIn = (deletion?: [[number, number]]): Buffer =>
-  Buffer.concat([text('k8s\0'), encode([[1, [[1, text('v1')], [2, text('ConfigMap')]]], [2, [[1, [[1, text('a')], [3, text('shop')], [9, deletion]]]]]])])
+  Buffer.concat([text('k8s\0'), encodeProtobuf([[1, [[1, text('v1')], [2, text('ConfigMap')]]], [2, [[1, [[1, text('a')], [3, text('shop')], [9, deletion]]]]]])])
 
 test.each([
   ['/other/prefix/a', builtIn(), 'ConfigMap shop a'],

@@ -4,7 +4,7 @@ import { parseSeconds } from '#base/duration.ts'
 import type { DeployErrors } from '#base/errors.ts'
 import { intervalFor, intervals, intervalText, isTooSlow } from '#features/maintain/interval.ts'
 import { nextRecord } from '#features/maintain/last-run.ts'
-import { cronLine, serviceText, timerText, type Job } from '#features/maintain/timer/job.ts'
+import { cronLine, maintainServiceText, maintainTimerText, type MaintainJob } from '#features/maintain/timer/job.ts'
 import { outcomeOf } from '#features/maintain/timer/trial.ts'
 
 test.each([
@@ -40,7 +40,7 @@ test('a person does not hide a stopped schedule, and a job without --every count
 
 describe('the texts of a schedule', () => {
   const inventory = `/srv/it's "100%" $HOME\\/prod.ts`
-  const job: Job = {
+  const job: MaintainJob = {
     cluster: 'prod',
     inventory,
     directory: '/',
@@ -49,7 +49,7 @@ describe('the texts of a schedule', () => {
   }
 
   test('systemd expands nothing in a path', () => {
-    expect(serviceText(job, 86_400, '/etc/x.env')).toContain(
+    expect(maintainServiceText(job, 86_400, '/etc/x.env')).toContain(
       String.raw`ExecStart="printf" "[%%s]" "/srv/it's \"100%%\" $$HOME\\/prod.ts" "--every" "1d"`,
     )
   })
@@ -67,7 +67,7 @@ describe('the texts of a schedule', () => {
     [21_600, /^0\/6:\d+:00 UTC$/, /^\d+ \*\/6 /],
     [86_400, /^\d\d:\d\d:00 UTC$/, /^\d+ 03 /],
   ])('every %s s', (everyS, calendar, cron) => {
-    expect(/^OnCalendar=(.*)$/m.exec(timerText(job, everyS))?.[1]).toMatch(calendar)
+    expect(/^OnCalendar=(.*)$/m.exec(maintainTimerText(job, everyS))?.[1]).toMatch(calendar)
     expect(cronLine(job, everyS)).toMatch(cron)
   })
 
@@ -77,7 +77,7 @@ describe('the texts of a schedule', () => {
     [3600, 7320, true],
     [86_400, 14_520, true],
   ])('a run every %s s ends after %s s; retried: %s', (everyS, limitS, isRetried) => {
-    const text = serviceText(job, everyS, '/etc/x.env')
+    const text = maintainServiceText(job, everyS, '/etc/x.env')
     expect(text).toContain(`Type=simple\nRuntimeMaxSec=${limitS}s\n`)
     expect(text.includes('Restart=on-failure\n')).toBe(isRetried)
   })

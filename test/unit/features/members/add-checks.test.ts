@@ -5,6 +5,7 @@ import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { joinProgress, checkNewMember } from '#features/members/add.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedFile, ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts'
+import { coded } from '../../../facts.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
@@ -34,8 +35,10 @@ function entry(parts: Partial<MemberEntry>): MemberEntry {
   return { id: 'd4', name: 'node4', peerUrls: ['http://10.0.0.4:2380'], clientUrls: [], isLearner: true, ...parts }
 }
 
+const errors = (from: ObservedState, inventory: Cluster = of) => errorsOf(checkNewMember(inventory, 'node4', from))
+
 const words = (from: ObservedState, inventory: Cluster = of): string[][] =>
-  errorsOf(checkNewMember(inventory, 'node4', from)).map(({ message, answered = '', next, exitCode }) => {
+  errors(from, inventory).map(({ message, answered = '', next, exitCode }) => {
     expect(exitCode).toBe(3)
     return [message, answered, ...next]
   })
@@ -67,17 +70,14 @@ test('refuses while a member is at a loopback address, and names the command tha
     addresses: [{ address: '10.0.0.1', device: 'eth0' }],
   })
   const node4 = { ...stopped(single, 'node4'), formed: undefined, dataEntries: [] }
-  expect(
-    words(
-      {
-        hosts: new Map([
-          ['node1', node1],
-          ['node4', node4],
-        ]),
-      },
-      single,
-    ),
-  ).toEqual([['node1 is at 127.0.0.1, where node4 cannot reach it', '', 'etcd-deploy change-ip node1 10.0.0.1']])
+  expect(errors({ hosts: new Map(Object.entries({ node1, node4 })) }, single)).toMatchObject([
+    {
+      ...coded('member-at-loopback', 'node1', '127.0.0.1', 'node4'),
+      exitCode: 3,
+      answered: undefined,
+      next: ['etcd-deploy change-ip node1 10.0.0.1'],
+    },
+  ])
 })
 
 describe('refuses, and says what to do instead', () => {
@@ -107,9 +107,9 @@ describe('refuses, and says what to do instead', () => {
   })
 
   test('a member at another address has its name', () => {
-    const [said] = words(observed([...three, entry({ isLearner: false, peerUrls: ['http://10.0.0.44:2380'] })]))
-    expect(said?.[0]).toMatch(/etcd knows node4 at http:\/\/10\.0\.0\.44:2380/)
-    expect(said).toContain('or, if the previous host is lost: etcd-deploy member replace node4')
+    const [error] = errors(observed([...three, entry({ isLearner: false, peerUrls: ['http://10.0.0.44:2380'] })]))
+    expect(error).toMatchObject({ ...coded('address-differs', 'node4', 'http://10.0.0.44:2380'), exitCode: 3 })
+    expect(error?.next).toContain('or, if the previous host is lost: etcd-deploy member replace node4')
   })
 
   test('one of three members is down and must be removed or replaced first', () => {
@@ -140,7 +140,7 @@ describe('data on the host of the new member', () => {
 
   test('refuses data that may belong to another cluster', () => {
     const [said] = words(withFiles({}))
-    expect(said?.[0]).toMatch(/nothing shows that it belongs to cluster prod/)
+    expect(errors(withFiles({}))[0]).toMatchObject(coded('foreign-data', 'prod'))
     // That etcd may only be stopped, so nobody must move or delete its data.
     expect(said?.join()).not.toMatch(/mv |rm |move/)
     expect(words(withFiles({ [at.env]: text('other') }))).toHaveLength(1)

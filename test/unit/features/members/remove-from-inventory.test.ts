@@ -7,6 +7,7 @@ import { beforeEach, expect, test } from 'vitest'
 import { removeFromInventory } from '#editing/remove-nodes.ts'
 import type { RunEvent } from '#engine/events.ts'
 import { loadInventory } from '#inventory/load.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 let file: string
 let events: RunEvent[]
@@ -41,7 +42,7 @@ async function remove(text: string): Promise<string> {
 }
 
 const source = (nodes: string, before = ''): string =>
-  `${before}export default {\n  cluster: 'prod',\n  version: '3.6.18',\n  nodes: {\n${nodes}  },\n}\n`
+  `${before}export default {\n  cluster: 'prod',\n  version: '${usualRelease}',\n  nodes: {\n${nodes}  },\n}\n`
 const others = `    node1: { address: '10.0.0.1' },\n    node2: { address: '10.0.0.2' },\n`
 
 test('shows the edit, asks, records and writes it, then lists the remaining mentions of the address', async () => {

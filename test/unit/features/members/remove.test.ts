@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 import { operationText, parseOperation, type OperationRecord } from '#engine/operation.ts'
-import { start } from '#features/cluster/start.ts'
+import { startCluster } from '#features/cluster/start.ts'
 import { up } from '#features/cluster/up.ts'
 import { memberRemove } from '#features/members/remove.ts'
 import { status } from '#features/status/command.ts'
@@ -16,13 +16,14 @@ import { createPki, openPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { readOperation, writeOperation } from '#state/record-file.ts'
 import * as asking from '#ui/ask.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { leafRequest } from '../../pki/samples.ts'
 
 const node = (n: number): string => `    node${n}: { address: '10.0.0.${n}' },\n`
 const inventory = (nodes: string): string => `export default {
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   tls: { mode: 'off' },
   binaries: { installed: '/usr/bin' },
   nodes: {
@@ -81,11 +82,30 @@ async function remove(name: string, more: object = {}) {
 const recordFile = (): string => join(folder, '.etcd-deploy', 'prod.operation.json')
 const pendingCleanups = async () =>
   (await openPki(join(folder, 'pki'), 'prod'))?.records.left.map((left) => left.node.name)
-async function statusWarnings(): Promise<{ host: string | null; message: string }[]> {
+type Warning = { host: string | null; message: string; code?: string; severity: string }
+async function statusWarnings(): Promise<Warning[]> {
   stdout = ''
   vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
   await status({ inventory: file, json: true })
-  return (JSON.parse(stdout) as { warnings: { host: string | null; message: string }[] }).warnings
+  return (JSON.parse(stdout) as { warnings: Warning[] }).warnings
+}
+
+async function uncleanInStatus(): Promise<(string | null)[]> {
+  const warnings = await statusWarnings()
+  return warnings
+    .filter(({ code, severity }) => code === 'host-not-cleaned' && severity === 'attention')
+    .map(({ host }) => host)
+}
+
+function cleanupOutcome(told: string): string | undefined {
+  return /"stage":"the removed member is gone from its host","outcome":"(\w+)"/.exec(told)?.[1]
+}
+
+/** Records the members as `up` does, then deletes node3 from the inventory. */
+async function deleteNode3(): Promise<void> {
+  const { nodes } = await loadInventory(file, { connects: false })
+  await (await openPki(join(folder, 'pki'), 'prod'))?.records.recordMembers(nodes)
+  await writeInventory(two)
 }
 
 const clearing = ['node3: disable', 'node3: set aside', 'node3: remove files']
@@ -168,7 +188,7 @@ test('forgets a dead host by its address, also if all hosts are behind forwarded
   expect([code, await pendingCleanups()], told).toEqual([0, []])
 })
 
-const interruptedChanges = ['node1: write operation.json', 'node1: remove node3', ...clearing, 'node1: write etcdctl']
+const interruptedChanges = ['node1: write operation.json', 'node1: remove node3', 'node1: write etcdctl']
 
 test.each(interruptedChanges)('the same command finishes after an interruption before "%s"', async (last) => {
   fake.before = (change) => {
@@ -185,6 +205,23 @@ test.each(interruptedChanges)('the same command finishes after an interruption b
   expect(fake.hosts.get('node3')).toMatchObject({ enabled: false, runs: false })
   expect(existsSync(recordFile())).toBe(false)
   expect(await pendingCleanups()).toEqual([])
+})
+
+test.each(clearing)('if "%s" fails, the removal ends, and the same command repeats the cleanup', async (failing) => {
+  fake.before = (change) => {
+    if (change === failing) throw new Error('failed')
+  }
+  const { code, done, told } = await remove('node3')
+  expect([code, cleanupOutcome(told)], told).toEqual([1, 'failed'])
+  expect(done).toContain('node2: write etcdctl')
+  expect([existsSync(recordFile()), await pendingCleanups()]).toEqual([false, ['node3']])
+  expect(await uncleanInStatus()).toEqual(['node3'])
+  fake.before = () => {}
+  const again = await remove('node3')
+  expect([again.code, cleanupOutcome(again.told)], again.told).toEqual([0, 'reached'])
+  expect(fake.done.filter((change) => change === 'node1: remove node3')).toHaveLength(1)
+  expect(fake.hosts.get('node3')).toMatchObject({ enabled: false, runs: false })
+  expect([existsSync(recordFile()), await pendingCleanups()]).toEqual([false, []])
 })
 
 test('--abort before the member has left restores the inventory, the hosts and pki/', async () => {
@@ -216,7 +253,7 @@ test('--abort also deletes a record that remained on one host', async () => {
 
 test('once the member has left, --abort is refused and prints the command that finishes the removal', async () => {
   fake.before = (change) => {
-    if (change === 'node3: disable') throw new Error('killed')
+    if (change === 'node1: write etcdctl') throw new Error('killed')
   }
   await remove('node3')
   fake.before = () => {}
@@ -254,7 +291,7 @@ test('while a removal is unfinished, no other member can be removed', async () =
   const { code, done } = await remove('node2')
   expect([code, done]).toEqual([3, []])
   // The removal may need a stopped member.
-  expect(await start({ inventory: file, json: true }), stdout).toBe(0)
+  expect(await startCluster({ inventory: file, json: true }), stdout).toBe(0)
 })
 
 /** A move to the address that the inventory already has, such as 10.0.0.3. */
@@ -360,12 +397,12 @@ test('removes a member whose host is unreachable, and cleans up the host later',
   const first = await remove('node3')
   expect(first.code, first.told).toBe(0)
   expect(first.told).toContain('systemctl disable --now etcd')
+  expect(first.told).not.toContain('gone from its host')
+  expect(await uncleanInStatus()).toEqual(['node3'])
   expect(fake.members).toEqual(['node1', 'node2'])
   expect(existsSync(recordFile())).toBe(false)
   expect(await pendingCleanups()).toEqual(['node3'])
-  expect(await statusWarnings()).toContainEqual(
-    expect.objectContaining({ host: 'node3', message: expect.stringContaining('its host still needs a cleanup') }),
-  )
+  expect(await statusWarnings()).toContainEqual(expect.objectContaining({ host: 'node3', code: 'host-not-cleaned' }))
   const still = await remove('node3')
   expect([still.code, still.done], still.told).toEqual([1, []])
   expect(existsSync(recordFile())).toBe(false)
@@ -377,7 +414,58 @@ test('removes a member whose host is unreachable, and cleans up the host later',
   expect((await statusWarnings()).filter(({ host: of }) => of === 'node3')).toEqual([])
 })
 
-test('removes a member that is no longer in the inventory, but cannot clean up its host', async () => {
+test.each(['node3', '10.0.0.3', 'a3'])(
+  '%s cleans up a node that was deleted from the inventory first',
+  async (word) => {
+    await deleteNode3()
+    expect(await uncleanInStatus()).toEqual([])
+    expect((await remove(word, { yes: undefined })).code).toBe(3)
+    const { code, done, told } = await remove(word)
+    expect([code, cleanupOutcome(told)], told).toEqual([0, 'reached'])
+    expect(done.filter((change) => change.startsWith('node3'))).toEqual(clearing)
+    expect([fake.members, await pendingCleanups(), await uncleanInStatus()]).toEqual([['node1', 'node2'], [], []])
+  },
+)
+
+test.each([
+  ['node3', ['node3']],
+  ['10.0.0.3', []],
+])('%s removes a deleted node whose host is dead, and leaves the records %j', async (word, recorded) => {
+  await deleteNode3()
+  Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
+  expect((await remove(word)).code).toBe(0)
+  expect([fake.members, await uncleanInStatus()]).toEqual([['node1', 'node2'], recorded])
+})
+
+test.each([
+  ['cleans it up', 'node3', true],
+  ['forgets it if it is dead', '10.0.0.3', false],
+])('after etcdctl member remove, status names the host, and member remove %s', async (_, word, answers) => {
+  await deleteNode3()
+  fake.members = ['node1', 'node2']
+  Object.assign(fake.hosts.get('node3') ?? {}, { answers, runs: false })
+  expect(await uncleanInStatus()).toEqual(['node3'])
+  const { code, done, told } = await remove(word)
+  expect(code, told).toBe(0)
+  expect(done.filter((change) => change.startsWith('node3'))).toEqual(answers ? clearing : [])
+  expect(await uncleanInStatus()).toEqual([])
+})
+
+test('another command keeps the record of a host that etcd no longer lists', async () => {
+  await deleteNode3()
+  fake.members = ['node1', 'node2']
+  expect((await remove('node2', { allowDowntime: true })).code).toBe(0)
+  expect(await pendingCleanups()).toEqual(['node3'])
+})
+
+test('a host whose name a new node has got goes by its address', async () => {
+  Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
+  await remove('node3')
+  await writeInventory(three.replace('10.0.0.3', '10.0.0.9'))
+  expect(await uncleanInStatus()).toEqual(['10.0.0.3'])
+})
+
+test('a member that pki/ does not know is removed, and its host is named until the user forgets it', async () => {
   await writeInventory(two)
   expect((await remove('node3', { yes: undefined })).code).toBe(3)
   expect(fake.members).toContain('node3')
@@ -386,8 +474,13 @@ test('removes a member that is no longer in the inventory, but cannot clean up i
   expect(code, told).toBe(0)
   expect(fake.members).toEqual(['node1', 'node2'])
   expect(done.filter((change) => change.startsWith('node3'))).toEqual([])
-  expect(told).toContain('the inventory does not have its host')
+  expect(told).toContain('no login for its host is recorded')
+  expect(told).not.toContain('gone from its host')
+  expect(await uncleanInStatus()).toEqual(['node3'])
+  expect((await remove('node3')).code).toBe(1)
+  expect((await remove('10.0.0.3')).code).toBe(0)
   expect(await pendingCleanups()).toEqual([])
+  expect(vi.mocked(connect.connectAll).mock.calls.flatMap(([targets]) => [...targets.keys()])).not.toContain('node3')
 })
 
 test('if code creates the nodes, the operation stays open until the user has edited the inventory', async () => {

@@ -2,8 +2,9 @@ import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
-import { isAbout, leaverNamed, leaverRecorded } from '#features/members/removed-member.ts'
+import { isNamedBy, leaverNamed, leaverRecorded } from '#features/members/removed-member.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { coded } from '../../../facts.ts'
 import { cluster, etcd, host, memberEntries } from '../../observe/samples.ts'
 
 const of = cluster()
@@ -72,7 +73,7 @@ test.each([
   ['one of which is in the inventory', 'node3', [entry({ name: 'node3' })], 'c3'],
 ])('two members of one name, %s, are removed by their IDs only', (_, word, more, id) => {
   const refusal = refusalOf(() => leaverNamed(of, word, observed([...three, ...more]), undefined))
-  expect(refusal).toMatchObject({ message: `etcd has 2 members named ${word}`, exitCode: 3 })
+  expect(refusal).toMatchObject({ ...coded('duplicate-member-name', 2, word), exitCode: 3 })
   expect(refusal.answered).toMatch(/8e9e05c52164694d is .*\n?/)
   expect(refusal.next.join('\n')).toContain(`etcd-deploy member remove ${id}`)
   expect(leaverNamed(of, id, observed([...three, ...more]), undefined)).toMatchObject({ id })
@@ -89,7 +90,7 @@ test('a node with the address of another member is not removed, by either name, 
   }
   const refusal = refusalOf(() => leaverNamed(wrong, 'node1', mixed, undefined))
   expect(refusal).toMatchObject({
-    message: 'the name node1 and the address 10.0.0.3 belong to two members',
+    ...coded('address-of-another', 'node1', '10.0.0.3'),
     exitCode: 3,
     place: { path: ['nodes', 'node1', 'address'] },
   })
@@ -126,11 +127,11 @@ test('restores the member from the operation record, by name or ID', () => {
   const args = JSON.parse(JSON.stringify({ node: 'node2', id: 'b2', host: node2 })) as Record<string, unknown>
   const leaver = leaverRecorded({ args }) ?? expect.fail()
   expect(leaver).toEqual({ name: 'node2', id: 'b2', node: node2 })
-  expect([isAbout(leaver, 'node2'), isAbout(leaver, '0b2'), isAbout(leaver, node1?.name ?? '')]).toEqual([
+  expect([isNamedBy(leaver, 'node2'), isNamedBy(leaver, '0b2'), isNamedBy(leaver, node1?.name ?? '')]).toEqual([
     true,
     true,
     false,
   ])
-  expect(isAbout({ name: 'node2', id: '' }, '')).toBe(false)
+  expect(isNamedBy({ name: 'node2', id: '' }, '')).toBe(false)
   expect(leaverRecorded({ args: { moves: [] } })).toBeUndefined()
 })

@@ -9,10 +9,13 @@ import { oldHostOf } from '#features/members/old-host.ts'
 import { memberReplace } from '#features/members/replace.ts'
 import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
-import { wished } from '#inventory/move.ts'
+import { endpointsAfterMove } from '#inventory/move.ts'
 import { createPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
 import { writeOperation } from '#state/record-file.ts'
+import { coded, naming, type Facts } from '../../../facts.ts'
+import { eventOnLine } from '../../../instruments/kill-events.ts'
+import { expectProblem } from '../../../integration/support/run-events.ts'
 import { FakeCluster } from '../../cli/fake-cluster.ts'
 import { host } from '../../observe/samples.ts'
 
@@ -56,6 +59,10 @@ async function replace(name: string, more: object = {}): Promise<number> {
   return memberReplace(name, { inventory: file, json: true, yes: true, snapshot: false, ...more })
 }
 
+function expectError(facts: Facts): void {
+  expectProblem({ events: stdout.split('\n').flatMap((line) => eventOnLine(line) ?? []) }, facts)
+}
+
 /** Neither on the hosts nor in the inventory. */
 function expectNothingWritten(): void {
   expect(fake.done).toEqual([])
@@ -66,7 +73,7 @@ function expectNothingWritten(): void {
 test('refuses an unreachable new host before it writes anything', async () => {
   fake.hosts.get('node3')!.answers = false
   expect(await replace('node3', { with: '10.0.0.9' })).toBe(1)
-  expect(stdout).toMatch(/"host":"node3"[^\n]*cannot be reached|cannot be reached[^\n]*"host":"node3"/)
+  expectError({ code: 'ssh-unreachable', host: 'node3' })
   expect(stdout).toContain('10.0.0.9')
   expectNothingWritten()
   expect(existsSync(recordFile())).toBe(false)
@@ -103,15 +110,15 @@ test('refuses the host of another member or cluster before it writes anything', 
   const unit = fake.hosts.get('node3')!.files.get('/etc/systemd/system/etcd.service')!
   unit.text = '# Managed by etcd-deploy for cluster other; x\n'
   expect(await replace('node3', { with: '10.0.0.9' })).toBe(3)
-  expect(stdout).toContain('etcd.service belongs to cluster other')
+  expectError(coded('foreign-unit', 'etcd.service', 'other'))
   expectNothingWritten()
 })
 
 test.each([
-  ['continues during a paused CA rotation', 'rotate-certs --ca', 1, 'cannot be reached'],
-  ['continues while tls enable is unfinished', 'tls enable', 1, 'cannot be reached'],
-  ['refuses while a restore is unfinished', 'recover', 3, 'is unfinished'],
-])('%s', async (_, name, code, message) => {
+  ['continues during a paused CA rotation', 'rotate-certs --ca', 1, 'ssh-unreachable'],
+  ['continues while tls enable is unfinished', 'tls enable', 1, 'ssh-unreachable'],
+  ['refuses while a restore is unfinished', 'recover', 3, 'operation-unfinished'],
+])('%s', async (_, name, exitCode, code) => {
   const operation = beginOperation({
     name,
     args: { from: 1, mode: 'mutual' },
@@ -122,39 +129,39 @@ test.each([
   fake.hosts.get('node1')!.files.set('/var/lib/etcd-deploy/etcd/operation.json', record)
   fake.hosts.get('node3')!.answers = false
   // The new host does not answer.
-  expect(await replace('node3', { with: '10.0.0.9' }), stdout).toBe(code)
-  expect(stdout).toContain(message)
+  expect(await replace('node3', { with: '10.0.0.9' }), stdout).toBe(exitCode)
+  expectError({ code })
   expectNothingWritten()
 })
 
 test.each([
-  [['node1'], 3, 'is unfinished'],
-  [['node1', 'node2'], 1, 'cannot be reached'],
-])('sets a member up for an operation that only %j claim: exit code %i', async (claiming, code, message) => {
+  [['node1'], 3, 'operation-unfinished'],
+  [['node1', 'node2'], 1, 'ssh-unreachable'],
+])('sets a member up for an operation that only %j claim: exit code %i', async (claiming, exitCode, code) => {
   const operation = beginOperation({ name: 'tls enable', args: { mode: 'mutual' }, finish: 'etcd-deploy tls enable' })
   const record = { type: 'regular file', text: operationText(operation), mode: 0o600, owner: 'root|root' } as const
   for (const name of claiming) fake.hosts.get(name)!.files.set('/var/lib/etcd-deploy/etcd/operation.json', record)
   fake.hosts.get('node3')!.answers = false
-  expect(await replace('node3', { with: '10.0.0.9' }), stdout).toBe(code)
-  expect(stdout).toContain(message)
+  expect(await replace('node3', { with: '10.0.0.9' }), stdout).toBe(exitCode)
+  expectError({ code })
 })
 
 test('begins a replacement again at another address, if no new member runs', async () => {
   const from = (await loadInventory(file, { connects: false })).nodes[2]!
-  const move = { node: 'node3', from, to: wished(from, { node: 'node3', address: '10.0.0.9' }) }
+  const move = { node: 'node3', from, to: endpointsAfterMove(from, { node: 'node3', address: '10.0.0.9' }) }
   const finish = 'etcd-deploy member replace node3'
   const operation = beginOperation({ name: 'member replace', args: { node: 'node3', id: 'a3', moves: [move] }, finish })
   await writeOperation(recordFile(), operation)
   fake.hosts.get('node3')!.answers = false
   expect(await replace('node3', { with: '10.0.0.8' }), stdout).toBe(1)
-  expect(stdout).toMatch(/10\.0\.0\.8[^\n]*cannot be reached|cannot be reached[^\n]*10\.0\.0\.8/)
+  expectError({ code: 'ssh-unreachable', tried: naming('10.0.0.8') })
   expectNothingWritten()
 })
 
 test('the old host goes by its address, unless the new one is the same', async () => {
   const cluster = await loadInventory(file, { connects: false })
   const from = cluster.nodes[2]!
-  const moves = [{ node: 'node3', from, to: wished(from, { node: 'node3', address: '10.0.0.9' }) }]
+  const moves = [{ node: 'node3', from, to: endpointsAfterMove(from, { node: 'node3', address: '10.0.0.9' }) }]
   const oldWith = (sshHost: string, ...addresses: string[]) => {
     const on = host(cluster, 'node3', { addresses: addresses.map((address) => ({ address, device: 'eth0' })) })
     return oldHostOf({ ...from, ssh: { ...from.ssh, host: sshHost } }, moves, { hosts: new Map([['node3', on]]) })

@@ -5,6 +5,7 @@ import type { Moment } from '#etcd/moment.ts'
 import { Journal } from '#features/journal/read/journal.ts'
 import type { Archive } from '#features/past/archive.ts'
 import { choosePoint, type PointChoice } from '#features/past/point.ts'
+import { coded } from '../../../facts.ts'
 import { cluster } from '../../observe/samples.ts'
 import { sampleSession } from '../../session/sample-session.ts'
 import { backupAt } from '../backups/samples.ts'
@@ -32,7 +33,11 @@ const segments = [
 
 async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360), backup(1, 60)], damaged = '' } = {}) {
   const said: string[] = []
-  const emit = (event: RunEvent) => 'message' in event && said.push(event.message)
+  const warnings: RunEvent[] = []
+  const emit = (event: RunEvent) => {
+    if ('message' in event) said.push(event.message)
+    if (event.type === 'warning') warnings.push(event)
+  }
   const session = sampleSession({ cluster: cluster(), connections: new Map(), emit })
   const journal = new Journal(segments, {
     bytes: () => Promise.reject(new Error('unused')),
@@ -46,7 +51,7 @@ async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360),
     withFile: () => Promise.reject(new Error('unused')),
   }
   const point = await choosePoint(session, archive, { moment: undefined, journal: true, ...choice })
-  return { point: `${point.backup.name} ${point.replay?.revision ?? 'alone'}`, said: said.join('\n') }
+  return { point: `${point.backup.name} ${point.replay?.revision ?? 'alone'}`, said: said.join('\n'), warnings }
 }
 
 const time = (hour: number): { moment: Moment } => ({ moment: { kind: 'time', timeMs: atHour(hour) } })
@@ -96,10 +101,9 @@ test.each([
 })
 
 test('an earlier backup replaces a damaged copy, and the writes beyond the gap are named', async () => {
-  expect(await chosen({}, { damaged: 'at-6' })).toEqual({
-    point: 'at-1 240',
-    said: expect.stringContaining('lacks revision 241, so the later writes up to revision 540 cannot be restored'),
-  })
+  const { point, warnings } = await chosen({}, { damaged: 'at-6' })
+  expect(point).toBe('at-1 240')
+  expect(warnings).toContainEqual(expect.objectContaining(coded('journal-gap', 241, 540)))
 })
 
 test('an old copy of pki/ does not hide the copies of a later cluster', async () => {
@@ -110,7 +114,7 @@ test('an old copy of pki/ does not hide the copies of a later cluster', async ()
 })
 
 test('a warning names hosts whose clocks contradict each other at that time', async () => {
-  expect((await chosen(time(3.5))).said).not.toContain('too late')
-  const { said } = await chosen(time(3.5), { backups: [backup(3.75, 170), backup(1, 60)] })
-  expect(said).toMatch(/revision 180 may be too late: .* only revision 170/)
+  expect((await chosen(time(3.5))).warnings).not.toContainEqual(expect.objectContaining({ code: 'clocks-differ' }))
+  const { warnings } = await chosen(time(3.5), { backups: [backup(3.75, 170), backup(1, 60)] })
+  expect(warnings).toContainEqual(expect.objectContaining(coded('clocks-differ', 180, 170)))
 })

@@ -5,7 +5,7 @@ import { parseDeletions } from '#features/backups/stored/leased-keys.ts'
 import { guessesWarning } from '#features/past/replay/replayed.ts'
 import { currentLocks, recordedLocks, removalOf, toBits } from '#features/recovery/locks/current.ts'
 import { patroniAtRisk, patroniScopes } from '#features/recovery/locks/patroni.ts'
-import { isPresentData, surelyNewest, type Source } from '#features/recovery/recover/choose.ts'
+import { isPresentData, surelyNewest, type RecoverySource } from '#features/recovery/recover/choose.ts'
 import { namesText } from '#ui/key-names.ts'
 
 const lock = (key: string, value = 'a', lease = 1n, createRevision = 2): Lock => ({
@@ -121,7 +121,7 @@ test.each<[string, Lock[], Lock[], object[]]>([
 })
 
 test('recover keeps the locks only of the newest survivor', () => {
-  const source = (kind: Source['kind'], revision: number, isOfOtherCluster = false): Source => ({
+  const source = (kind: RecoverySource['kind'], revision: number, isOfOtherCluster = false): RecoverySource => ({
     kind,
     name: '',
     label: '',
@@ -137,7 +137,7 @@ test.each([
   [9, undefined],
   [undefined, undefined],
 ])('with a survivor at revision %s, the certain source before the question is: %s', (revision, name) => {
-  const sources: Source[] = [
+  const sources: RecoverySource[] = [
     { kind: 'survivor', name: 'node1', label: '', revision },
     { kind: 'file', name: 'backup', label: '', revision: 9 },
   ]

@@ -23,7 +23,7 @@ test.each<[string, (keyof typeof urls | 'away')[], OperationRecord, boolean]>([
     const process = { executable: '', upS: 1, environment: { ETCD_LISTEN_CLIENT_URLS: urls[state] } }
     return [name, host(of, name, { process })] as const
   })
-  const before = { observed: { hosts: new Map(hosts) }, own: undefined, unfinished, suspended: enabling }
+  const before = { observed: { hosts: new Map(hosts) }, resumedRecord: undefined, unfinished, suspended: enabling }
   const { found, asRestored } = duringTlsEnable(of, before)
   expect(asRestored(of).tls.plain).toEqual(keepsHttp ? { peers: false, clients: true } : undefined)
   expect(found.suspended).toBe(keepsHttp ? enabling : undefined)

@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest'
 
-import type { Intent } from '#engine/intent.ts'
+import type { LocatedRecord } from '#engine/located-record.ts'
 import type { Problem } from '#engine/problem.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import type { Lock } from '#etcd/snapshot/locks.ts'
@@ -62,7 +62,7 @@ function restore({ serves, leader, others = [], earlier, flags = [], isUnreadabl
   output: () => string
 } {
   const keys = leader === undefined ? undefined : [lock('leader', leader), ...members, ...others]
-  vi.spyOn(presentKeys, 'readPresent').mockResolvedValue(
+  vi.spyOn(presentKeys, 'readPresentLocks').mockResolvedValue(
     keys && {
       revision: 9,
       locks: keys,
@@ -177,11 +177,13 @@ async function finalCheck(
   vi.spyOn(hostLocks, 'withLocks').mockResolvedValue(undefined)
   vi.spyOn(hostFiles, 'findFile').mockResolvedValue({ ...onHost, inode: '1' })
   const { session, output } = sessionWith()
-  const intent = { operation: { args: { locks, oldUsers: { databases: [onHost] } } } } as unknown as Intent
+  const locatedRecord = {
+    operation: { args: { locks, oldUsers: { databases: [onHost] } } },
+  } as unknown as LocatedRecord
   const left: Problem[] = []
   const final = await withFinalLocks(
     session,
-    intent,
+    locatedRecord,
     () => Promise.resolve(stored),
     (problems) => left.push(...problems),
   )

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import type { DesiredState } from '#desired/state.ts'
 import { checkDefrag, checkNotCorrupt } from '#features/space/checks.ts'
-import { defragPays, isTight, type Database, whyNotSmaller } from '#features/space/databases.ts'
+import { defragPays, isTight, type MemberDatabase, whyNotSmaller } from '#features/space/databases.ts'
 import { isSafeWhileServing, nextDefrag, type Defrag } from '#features/space/defrag-plan.ts'
 import { largerQuota, withQuota } from '#features/space/larger-quota.ts'
 import { roomProblems } from '#features/space/room.ts'
@@ -19,7 +19,7 @@ function database(
   size: number,
   inUse: number | undefined,
   { name = 'a', version = '3.6.18', quota = 2048 } = {},
-): Database {
+): MemberDatabase {
   return { name, version, sizeBytes: size * MiB, inUseBytes: inUse && inUse * MiB, quotaBytes: quota * MiB }
 }
 

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 
 import { dayWhenFull, growthPerDay } from '#features/space/growth.ts'
-import { showsPresent } from '#features/space/keys.ts'
+import { resemblesLiveDatabase } from '#features/space/keys.ts'
 import { Prefixes } from '#features/space/prefixes.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 const nowMs = Date.parse('2026-11-21T12:00:00Z')
-const database = { name: 'a', version: '3.6.18', sizeBytes: 600, inUseBytes: 500, quotaBytes: 1000 }
+const database = { name: 'a', version: usualRelease, sizeBytes: 600, inUseBytes: 500, quotaBytes: 1000 }
 const backup = (daysAgo: number, sizeBytes: number, host = 'a') => ({
   host,
   sizeBytes,
@@ -35,7 +36,7 @@ test.each([
 
 test('keys are counted in a backup only if it is recent and has the present size', () => {
   const backups = [backup(0.5, 590), backup(2, 590), backup(0.5, 100)]
-  expect(backups.map((each) => showsPresent(each, [database], nowMs))).toEqual([true, false, false])
+  expect(backups.map((each) => resemblesLiveDatabase(each, [database], nowMs))).toEqual([true, false, false])
 })
 
 test.each([

@@ -6,17 +6,18 @@ import { Secret } from '#base/secret.ts'
 import { resolveFork } from '#features/state/commands/resolve.ts'
 import { digestOf } from '#features/state/files.ts'
 import { newKey } from '#features/state/format/keyring.ts'
-import type { Opened } from '#features/state/format/stored.ts'
+import type { OpenedState } from '#features/state/format/stored.ts'
 import { vaultOf, type Vault } from '#features/state/format/vault.ts'
 import type { AppliedInventory } from '#features/state/inventory.ts'
 import { LocalCopy } from '#features/state/local/copy.ts'
 import type { CheckFit } from '#features/state/sync/fit.ts'
 import { Replica, type Fetched } from '#features/state/sync/replica.ts'
-import { resolved } from '#features/state/takeover/resolved.ts'
+import { clusterFromValues } from '#features/state/takeover/resolved.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { openState, type StoredState } from '#state/state.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 import { leafRequest, notBefore } from '../../pki/samples.ts'
 
@@ -24,7 +25,7 @@ export const hostNames = ['node1', 'node2', 'node3']
 
 export const value = {
   cluster: 'prod',
-  version: '3.6.18',
+  version: usualRelease,
   nodes: Object.fromEntries(hostNames.map((name, index) => [name, { address: `192.0.2.${index + 1}` }])),
   state: { passphrase: { env: 'ETCD_STATE_PASSPHRASE' } },
 }
@@ -69,7 +70,7 @@ export class Controller {
   readonly #disks: Disks
 
   constructor(disks: Disks) {
-    this.cluster = resolved(value, join(temporaryFolder(), 'inventory.json'))
+    this.cluster = clusterFromValues(value, join(temporaryFolder(), 'inventory.json'))
     writeFileSync(this.cluster.file, JSON.stringify(value, undefined, 2))
     this.state = openState(this.cluster)
     this.local = new LocalCopy(this.cluster, this.state.recordPath)
@@ -112,14 +113,14 @@ export class Controller {
   }
 
   /** Fetches, changes `pki/` and stores it, as a command does. */
-  async change(work: () => Promise<unknown>, connecting: Connecting = {}): Promise<Opened> {
+  async change(work: () => Promise<unknown>, connecting: Connecting = {}): Promise<OpenedState> {
     const replica = this.connect(connecting)
     await replica.fetch()
     await work()
     return replica.store([...replica.held.keys()], inventory)
   }
 
-  create(): Promise<Opened> {
+  create(): Promise<OpenedState> {
     return this.change(() => this.state.createPki(this.cluster.tls, notBefore))
   }
 
@@ -156,7 +157,8 @@ export class Controller {
 /** Two controllers that have the same first state. */
 export async function twoControllers(): Promise<{ ana: Controller; ben: Controller; disks: Disks }> {
   const disks: Disks = new Map()
-  const [ana, ben] = [new Controller(disks), new Controller(disks)]
+  const ana = new Controller(disks)
+  const ben = new Controller(disks)
   await ana.create()
   await ben.fetch()
   return { ana, ben, disks }

@@ -2,8 +2,9 @@ import { Decrypter, Encrypter, generateIdentity, identityToRecipient } from 'age
 import { expect, test } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
+import { generatedPassphrase } from '#features/state/format/generated-passphrase.ts'
 import { newKey, seal, unseal } from '#features/state/format/keyring.ts'
-import { generatedPassphrase, refuseWeak } from '#features/state/format/strength.ts'
+import { refuseWeak } from '#features/state/format/strength.ts'
 import { inventory, twoControllers } from './controllers.ts'
 
 const passphrase = new Secret('schön lang')

@@ -6,7 +6,7 @@ import { refusedError, type DeployError } from '#base/errors.ts'
 import { suggest, suggestionsIn } from '#base/suggest.ts'
 import { program } from '#cli/program.ts'
 import { declaredCommands } from '#engine/command-traits.ts'
-import { meaningOf } from '#features/state/inventory.ts'
+import { meaningDigest } from '#features/state/inventory.ts'
 import { around } from '#features/state/run/around.ts'
 import { Keeper } from '#features/state/run/keeper.ts'
 import { compareWithSharedState } from '#features/state/standing/working-cluster.ts'
@@ -79,7 +79,7 @@ test.each(Object.keys(situations).map((name, column) => ({ name, column })))(
 test('the note of an earlier release still tells an edited file from an old one', async () => {
   const { ben, written } = await team(history, json(value), false)
   const differenceAfter = async (had: typeof value): Promise<string | undefined> => {
-    await ben.local.update({ agreed: { meaning: meaningOf({ main: '', sources: {}, value: had }), spelling: '' } })
+    await ben.local.update({ agreed: { meaning: meaningDigest({ main: '', sources: {}, value: had }), spelling: '' } })
     return (await compareWithSharedState(written, 'status')).outdated?.difference
   }
   expect([await differenceAfter(newer), await differenceAfter(value)]).toEqual([undefined, 'old'])

@@ -5,15 +5,15 @@ import { isDeepStrictEqual } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 
 import { offeredState } from '#editing/offer-state.ts'
-import { meaningOf } from '#features/state/inventory.ts'
+import { meaningDigest } from '#features/state/inventory.ts'
 import { newestCopy } from '#features/state/takeover/copies.ts'
-import { resolved } from '#features/state/takeover/resolved.ts'
-import { needsOf } from '#features/state/takeover/settle.ts'
+import { clusterFromValues } from '#features/state/takeover/resolved.ts'
+import { missingSecretsAndFiles } from '#features/state/takeover/settle.ts'
 import { temporaryFolder } from '../../pki/openssl.ts'
 import { hostNames, inventory, quickVault, twoControllers, value } from './controllers.ts'
 
 test('the meaning of an inventory leaves out what belongs to one controller', () => {
-  const meaning = (more: object): string => meaningOf({ ...inventory, value: { ...value, ...more } })
+  const meaning = (more: object): string => meaningDigest({ ...inventory, value: { ...value, ...more } })
   const own = {
     ssh: { user: 'ben' },
     binaries: { file: 'etcd.tar.gz' },
@@ -28,7 +28,9 @@ test('the meaning of an inventory leaves out what belongs to one controller', ()
 })
 
 test('inventories with state are equal if they mean the same, so that commands can verify their edits', () => {
-  const [one, other] = [value, { ...value, tls: { mode: 'mutual' } }].map((raw) => resolved(raw, '/etc/inventory.ts'))
+  const [one, other] = [value, { ...value, tls: { mode: 'mutual' } }].map((raw) =>
+    clusterFromValues(raw, '/etc/inventory.ts'),
+  )
   expect(isDeepStrictEqual(one, other) && JSON.stringify(one) === JSON.stringify(other)).toBe(true)
 })
 
@@ -41,7 +43,7 @@ test('a new controller learns which secrets and files it lacks', () => {
     tls: { signer: { ca: 'company.crt', signWith: ['./sign.sh', '{request}', '{certificate}', '{use}'] } },
   }
   const needs = ['UNSET_SUDO_PASSWORD', 'ops_key', 'company.crt', 'sign.sh']
-  expect(needsOf(resolved(raw, join(folder, 'inventory.ts')))).toEqual(
+  expect(missingSecretsAndFiles(clusterFromValues(raw, join(folder, 'inventory.ts')))).toEqual(
     needs.map((each) => expect.stringContaining(each)),
   )
 })

@@ -3,14 +3,14 @@ import { dirname, join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { placeCa } from '#features/state/standing/signer.ts'
+import { chooseSignerCaPath } from '#features/state/standing/signer.ts'
 import { offerUpdate } from '#features/state/standing/update.ts'
 import { compareWithSharedState } from '#features/state/standing/working-cluster.ts'
-import { sourceText } from '#inventory/source/print.ts'
+import { typeScriptText } from '#inventory/source/print.ts'
 import { inventory, value } from './controllers.ts'
 import { dialog, json, team, type Sources } from './team.ts'
 
-const source = (values: object): string => `// mine\nexport default ${sourceText(values)}\n`
+const source = (values: object): string => `// mine\nexport default ${typeScriptText(values)}\n`
 const module = (values: object): Sources => ({ 'inventory.mjs': source(values) })
 
 async function updated(applied: Sources[], own: Sources, flag = '--update-inventory') {
@@ -28,8 +28,10 @@ test('an update keeps the login, the edits, the comments and the line ends of th
     { ...value, tls: { sans: ['old'] } },
     { ssh: { user: 'ben' }, settings: { 'log-level': 'warn' } },
   ]
-  const saved = (values: object): Sources => ({ 'inventory.mjs': `\uFEFF${source(values).replaceAll('\n', '\r\n')}` })
-  const { files } = await updated([json(first), json({ ...value, ...changes })], saved({ ...first, ...mine }))
+  const saved = (values: object, mark = ''): Sources => ({
+    'inventory.mjs': mark + source(values).replaceAll('\n', '\r\n'),
+  })
+  const { files } = await updated([json(first), json({ ...value, ...changes })], saved({ ...first, ...mine }, '\uFEFF'))
   expect(files).toEqual(saved({ ...value, ...changes, ...mine }))
 })
 
@@ -50,6 +52,9 @@ test('a file that computes the value is replaced with the applied one, and keeps
 })
 
 test.each(['/etc/ca.pem', '../ca.pem', '~/ca.pem', '.git/ca.pem', 'sign.sh'])('the CA is not written to %s', (ca) => {
-  const { files } = placeCa({ ...inventory, value: { tls: { signer: { ca } } }, signerCa: 'PEM' }, '/site/inventory.ts')
+  const { files } = chooseSignerCaPath(
+    { ...inventory, value: { tls: { signer: { ca } } }, signerCa: 'PEM' },
+    '/site/inventory.ts',
+  )
   expect(files).toMatchObject([{ path: expect.stringMatching(/^\/site\/signer-\w+\.crt$/) }])
 })

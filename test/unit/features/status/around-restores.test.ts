@@ -4,12 +4,13 @@ import { refusedError } from '#base/errors.ts'
 import type { StatusReading } from '#features/status/reading.ts'
 import { recordedVoters } from '#features/status/recorded-voters.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { decideFormation } from '#preflight/bootstrap-state.ts'
-import { dataGone } from '#preflight/data/missing.ts'
+import { decideBootstrapState } from '#preflight/bootstrap-state.ts'
+import { missingDataError } from '#preflight/data/missing.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import { isTooLateToAbort } from '#session/operation/registry.ts'
 import type { Session } from '#session/session.ts'
 import { noColors } from '#ui/colors.ts'
+import { coded, worded } from '../../../facts.ts'
 import { away, cluster, etcd, host, reading, stopped } from '../../observe/samples.ts'
 import { statusOf, statusText } from './with-sections.ts'
 
@@ -48,12 +49,17 @@ describe('without quorum, and with a new host in the inventory', () => {
   })
 
   test.each([
-    [members, /no member yet/],
-    [three.nodes, /data is gone/],
-  ])('up refuses the empty host: %#', (recorded, message) => {
-    const decided = decideFormation(three, lost.observed, { clusterId: 'cc', token: 't', members: recorded }, 'fresh')
+    [members, worded(/no member yet/)],
+    [three.nodes, coded('data-missing')],
+  ])('up refuses the empty host: %#', (recorded, facts) => {
+    const decided = decideBootstrapState(
+      three,
+      lost.observed,
+      { clusterId: 'cc', token: 't', members: recorded },
+      'fresh',
+    )
     const refused = 'refused' in decided ? decided.refused : []
-    expect(refused.find(({ error }) => error.host === 'node3')?.error.message).toMatch(message)
+    expect(refused.find(({ error }) => error.host === 'node3')?.error).toMatchObject(facts)
   })
 })
 
@@ -93,7 +99,7 @@ describe('during a restore', () => {
   ])('on %s, a member without data leads to --gone only if nothing else helps', (_, args, isNamed) => {
     const data = new Map(['snap', 'wal'].map((each) => [`/var/lib/etcd/member/${each}`, {} as never]))
     const { observed } = reading({ node1: host(three, 'node1', { files: data }), node3: unused('node3') })
-    const [problem] = dataGone(three, 'node3', unused('node3'), { observed, local: { ...operation, args } })
+    const [problem] = missingDataError(three, 'node3', unused('node3'), { observed, local: { ...operation, args } })
     expect(problem?.error.next.join().includes('with node3 in --gone')).toBe(isNamed)
   })
 

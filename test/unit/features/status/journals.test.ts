@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { diagnose } from '#deployed/service/diagnosis.ts'
+import { diagnoseFailedStart } from '#deployed/service/diagnosis.ts'
 import { lastStarts } from '#features/status/read.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { memberFailure } from '#steps/scripts/startup-failure.ts'
@@ -32,8 +32,10 @@ test.each([
 ])('judges a rejected connection%s from %s (the member has answered: %s)', (side, address, hasAnswered, code) => {
   const log = `{"level":"warn","msg":"rejected connection${side}","remote-addr":"${address}:1","error":"remote error: tls: bad certificate"}\ndial tcp: i/o timeout`
   expect(
-    diagnose(withoutClients(log, { hosts: new Set(['10.0.0.2']), hasAnswered }), { name: 'node1', canBeReplaced: true })
-      ?.code,
+    diagnoseFailedStart(withoutClients(log, { hosts: new Set(['10.0.0.2']), hasAnswered }), {
+      name: 'node1',
+      canBeReplaced: true,
+    })?.code,
   ).toBe(code)
 })
 

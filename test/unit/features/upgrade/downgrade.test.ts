@@ -6,16 +6,16 @@ import type { EndpointStatus } from '#etcd/etcdctl-output.ts'
 import { awaitStorageVersion, cancelDowngrade, downgradeStage, enableDowngrade } from '#features/upgrade/downgrade.ts'
 import {
   recordToResume,
-  turned,
-  wayArguments,
-  wayRecorded,
-  wayTo,
+  retargetedUpgradePath,
+  upgradePathArguments,
+  recordedUpgradePath,
+  upgradePathTo,
   type UpgradePath,
 } from '#features/upgrade/upgrade-path.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
-import { formed } from '../../steps/quorum-states.ts'
+import { bootstrapped } from '../../steps/quorum-states.ts'
 
 const [lower, higher] = [cluster({ version: '3.5.37' }), cluster({ version: '3.6.18' })]
 const states: Record<string, Partial<EndpointStatus>> = {
@@ -48,7 +48,7 @@ test.each([
   ['low low upgraded', true, ''],
 ])('with the members %s, the restarts may begin: %s', (words, isReached, changes) => {
   const observed = members(words)
-  const desired = desiredState(lower, observed, formed)
+  const desired = desiredState(lower, observed, bootstrapped)
   const stage = downgradeStage([enableDowngrade, awaitStorageVersion])
   expect(stage.reached(desired, observed)).toBe(isReached)
   const waves = allWaves(stage, desired, observed).map((wave) => wave.map(({ what }) => what.split(' ')[0]).join(' '))
@@ -57,22 +57,22 @@ test.each([
 
 test('only the way to the higher release cancels a downgrade', () => {
   const observed = members('converted converted converted')
-  expect(cancelDowngrade.next(desiredState(higher, observed, formed), observed)).toHaveLength(1)
-  expect(cancelDowngrade.next(desiredState(lower, observed, formed), observed)).toEqual([])
+  expect(cancelDowngrade.next(desiredState(higher, observed, bootstrapped), observed)).toHaveLength(1)
+  expect(cancelDowngrade.next(desiredState(lower, observed, bootstrapped), observed)).toEqual([])
 })
 
 test('a recorded downgrade can be turned back and forth while both releases run', () => {
-  const way = wayRecorded({ args: wayArguments(wayTo(lower, members('high high high'))!) })
+  const way = recordedUpgradePath({ args: upgradePathArguments(upgradePathTo(lower, members('high high high'))!) })
   expect(way).toEqual({ from: '3.6.18', to: '3.5.37', downgrade: 'begun' })
-  const back = turned(way, higher, members('low low converted'))
+  const back = retargetedUpgradePath(way, higher, members('low low converted'))
   expect(back).toEqual({ from: '3.5.37', to: '3.6.18', downgrade: 'cancelled' })
-  expect(turned(back!, lower, members('low low converted'))).toEqual(way)
-  expect(turned(way, higher, members('low low low'))).toBeUndefined()
+  expect(retargetedUpgradePath(back!, lower, members('low low converted'))).toEqual(way)
+  expect(retargetedUpgradePath(way, higher, members('low low low'))).toBeUndefined()
 })
 
 const recordOf = (way: UpgradePath): OperationRecord => ({
   name: 'upgrade',
-  args: wayArguments(way),
+  args: upgradePathArguments(way),
   finish: 'etcd-deploy upgrade',
   since: '2026-03-01T12:00:00.000Z',
   controller: 'anna@laptop',

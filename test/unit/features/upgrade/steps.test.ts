@@ -9,14 +9,20 @@ import { snapshotStage } from '#features/upgrade/force-raft-snapshot.ts'
 import { readUpgrade, type ObservedUpgrade } from '#features/upgrade/probe.ts'
 import { stageBinaries } from '#features/upgrade/stage-binaries.ts'
 import { upgradeMembers } from '#features/upgrade/steps.ts'
-import { turned, wayArguments, wayRecorded, wayTo } from '#features/upgrade/upgrade-path.ts'
+import {
+  retargetedUpgradePath,
+  upgradePathArguments,
+  recordedUpgradePath,
+  upgradePathTo,
+} from '#features/upgrade/upgrade-path.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import upgrade from '../../../../playbooks/upgrade.ts'
+import { coded } from '../../../facts.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { cluster, etcd, host, stopped } from '../../observe/samples.ts'
-import { formed } from '../../steps/quorum-states.ts'
+import { bootstrapped } from '../../steps/quorum-states.ts'
 
 const next = cluster({ version: '3.7.5' })
 const old = cluster({ version: '3.6.18' })
@@ -24,7 +30,7 @@ const old = cluster({ version: '3.6.18' })
 /** All members run 3.6.18, except for the given parts. */
 function members(parts: Partial<ReachedHost> = {}, of: Cluster = next, version = '3.6.18'): ObservedState {
   const observed = { hosts: new Map(of.nodes.map(({ name }) => [name, host(of, name)])) }
-  const runs = desiredState(old, observed, formed)
+  const runs = desiredState(old, observed, bootstrapped)
   const hosts = of.nodes.map(({ name }): [string, ReachedHost] => {
     const environment = runs.members.get(name)?.environment ?? {}
     return [
@@ -45,7 +51,7 @@ function asked(parts: Partial<ObservedUpgrade>): Pick<ReachedHost, 'upgrade'> {
 }
 
 function desiredOf(observed: ObservedState): DesiredState {
-  const desired = desiredState(next, observed, formed)
+  const desired = desiredState(next, observed, bootstrapped)
   const binary = (name: string): DesiredFile => ({
     path: `/opt/etcd/bin/${name}`,
     mode: 0o755,
@@ -132,10 +138,12 @@ test('a stopped member with damaged binaries gets new ones before its restart', 
 })
 
 test('the upgrade path is the same after it was written to the record and read again', () => {
-  const way = wayTo(next, members())
+  const way = upgradePathTo(next, members())
   expect(way).toEqual({ from: '3.6.18', to: '3.7.5', past: 100n })
-  expect(wayRecorded({ args: JSON.parse(JSON.stringify(wayArguments(way!))) as Record<string, unknown> })).toEqual(way)
-  expect(wayTo(old, members())).toBeUndefined()
+  expect(
+    recordedUpgradePath({ args: JSON.parse(JSON.stringify(upgradePathArguments(way!))) as Record<string, unknown> }),
+  ).toEqual(way)
+  expect(upgradePathTo(old, members())).toBeUndefined()
 })
 
 describe('a member that fails to start with the next minor version', () => {
@@ -164,10 +172,10 @@ describe('another release during an upgrade', () => {
   const one = withHost(all, 'node1', () => ({ etcd: etcd(next, 'node1', {}, { version: '3.6.18' }) }))
 
   test('can be the old one as long as a reachable member runs the old minor version', () => {
-    expect(turned(way, old, one)).toEqual({ from: '3.7.5', to: '3.6.18' })
-    expect(turned(way, old, all)).toBeUndefined()
+    expect(retargetedUpgradePath(way, old, one)).toEqual({ from: '3.7.5', to: '3.6.18' })
+    expect(retargetedUpgradePath(way, old, all)).toBeUndefined()
     expect(
-      turned(
+      retargetedUpgradePath(
         way,
         old,
         withHost(one, 'node1', () => ({ etcd: undefined })),
@@ -176,13 +184,17 @@ describe('another release during an upgrade', () => {
   })
 
   test('can be the new one again after a rollback, with a new log snapshot', () => {
-    expect(turned({ from: '3.7.5', to: '3.6.18' }, next, one)).toEqual({ ...way, past: 100n })
+    expect(retargetedUpgradePath({ from: '3.7.5', to: '3.6.18' }, next, one)).toEqual({ ...way, past: 100n })
   })
 
   test('can be another one of the new minor version, but not of a third one', () => {
     const begun = { ...way, past: 50n }
-    expect(turned(begun, cluster({ version: '3.7.6' }), one)).toEqual({ from: '3.6.18', to: '3.7.6', past: 50n })
-    expect(turned(way, cluster({ version: '3.5.37' }), one)).toBeUndefined()
+    expect(retargetedUpgradePath(begun, cluster({ version: '3.7.6' }), one)).toEqual({
+      from: '3.6.18',
+      to: '3.7.6',
+      past: 50n,
+    })
+    expect(retargetedUpgradePath(way, cluster({ version: '3.5.37' }), one)).toBeUndefined()
   })
 })
 
@@ -230,9 +242,8 @@ describe('checkUpgrade', () => {
   })
 
   test('refuses too little free disk space', () => {
-    expect(messages(next, members(asked({ freeKiB: 200 * 1024 })))[0]).toBe(
-      'only 200 MiB are free for the binaries, but 300 MiB are needed',
-    )
+    const [problem] = checkUpgrade(next, members(asked({ freeKiB: 200 * 1024 })))
+    expect(problem?.error).toMatchObject(coded('disk-full', '200 MiB', '300 MiB'))
   })
 })
 

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
-import { refuseUnreadable } from '#host/ssh-config/refuse-unreadable.ts'
+import { refuseUnreadableConfig } from '#host/ssh-config/refuse-unreadable.ts'
 
 let folder: string
 beforeEach(() => {
@@ -21,12 +21,12 @@ test.each([
 ])('refuses %s', async (_, bytes, expected) => {
   const file = join(folder, 'config')
   writeFileSync(file, bytes)
-  await expect(refuseUnreadable(file)).rejects.toThrow(expected)
+  await expect(refuseUnreadableConfig(file)).rejects.toThrow(expected)
 })
 
 test.each([text, text.replaceAll('\n', '\r\n'), ''])('accepts %j', async (content) => {
   const file = join(folder, 'config')
   writeFileSync(file, content)
-  await expect(refuseUnreadable(file)).resolves.toBeUndefined()
-  await expect(refuseUnreadable(join(folder, 'missing'))).resolves.toBeUndefined()
+  await expect(refuseUnreadableConfig(file)).resolves.toBeUndefined()
+  await expect(refuseUnreadableConfig(join(folder, 'missing'))).resolves.toBeUndefined()
 })

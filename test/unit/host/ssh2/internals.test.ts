@@ -1,4 +1,4 @@
-import { KeyObject, randomBytes } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type AddressInfo, type Socket } from 'node:net'
 import { buffer } from 'node:stream/consumers'
@@ -8,11 +8,11 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 
 import {
   limitUnconfirmed,
-  openSession,
-  reduceCpuPerPacket,
+  openIdleSession,
   roundTripMs,
   saveRoundTrips,
   startCommand,
+  writeWholePackets,
 } from '#host/ssh2/internals.ts'
 import { hostKey } from '../ssh-server.ts'
 
@@ -49,7 +49,7 @@ test.each([
   expect(attempts).toEqual(['publickey, right signature'])
 })
 
-test('packets use prepared keys and share a write to the socket, also after a new exchange of keys', async () => {
+test('packets share a write to the socket, also after a new exchange of keys', async () => {
   const connected = Promise.withResolvers<ssh2.Connection>()
   const { client, sock } = await clientOfServer((connection) => {
     connection.on('authentication', (login) => login.accept())
@@ -62,14 +62,11 @@ test('packets use prepared keys and share a write to the socket, also after a ne
     connected.resolve(connection)
   })
   client.connect({ sock, username: 'root' })
-  reduceCpuPerPacket(client)
+  writeWholePackets(client)
   await once(client, 'ready')
 
   const expectCheapEcho = async (): Promise<void> => {
-    const { _protocol: protocol } = client as unknown as { _protocol: Record<string, Record<string, unknown>> }
-    expect(protocol['_cipher']?.['_encKey']).toBeInstanceOf(KeyObject)
-    expect(protocol['_decipher']?.['_decipherKey']).toBeInstanceOf(KeyObject)
-    const session = await openSession(client)
+    const session = await openIdleSession(client)
     const writes = [vi.spyOn(sock, '_write'), vi.spyOn(sock, '_writev')].map((spy) => spy.mockClear())
     const sent = randomBytes(256 * 1024)
     startCommand(client, session, 'cat', () => {})
@@ -103,7 +100,7 @@ test('an upload stops at its limit until the server confirms data, but does not 
   })
   client.connect({ sock, username: 'root' })
   await once(client, 'ready')
-  const session = await openSession(client)
+  const session = await openIdleSession(client)
   vi.useFakeTimers({ toFake: ['setTimeout'] })
   onTestFinished(() => void vi.useRealTimers())
   startCommand(client, session, 'cat', () => {})

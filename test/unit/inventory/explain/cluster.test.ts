@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 
 import { explain } from '#inventory/explain/cluster.ts'
 import type { Explained } from '#inventory/explain/entry.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 import { minimal, resolved } from '../samples.ts'
 
 /** Explained values by path. `source` is the text of the file that exports `raw`. */
@@ -20,10 +21,10 @@ const said = (at: string, line?: number) => ({ kind: 'inventory', at, ...(line =
 test('a value of the inventory has its line', () => {
   const source = `export default {
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   nodes: { node1: { address: '10.0.0.1' } },
 }`
-  const at = explainer({ cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } }, source)
+  const at = explainer({ cluster: 'prod', version: usualRelease, nodes: { node1: { address: '10.0.0.1' } } }, source)
   expect(at('cluster')).toEqual({ value: 'prod', from: said('cluster', 2) })
   const address = said('nodes.node1.address', 4)
   for (const key of ['peer.address', 'peer.listen', 'client.address', 'client.listen', 'ssh.host'])
@@ -100,7 +101,7 @@ test('a default that an OpenSSH configuration can override names that file', () 
 })
 
 test('a value that the file reads from the environment names the variable', () => {
-  const source = `export default { cluster: process.env.SITE, version: '3.6.18', nodes: {} }`
+  const source = `export default { cluster: process.env.SITE, version: '${usualRelease}', nodes: {} }`
   expect(explainer(minimal(), source)('cluster')?.from).toEqual({ ...said('cluster', 1), variables: ['SITE'] })
 })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 
 import { pathText } from '#inventory/mistakes/describe.ts'
 import { exampleAt } from '#inventory/mistakes/example-values.ts'
-import { allPlaces } from '#inventory/schema-keys.ts'
+import { allValidPaths } from '#inventory/schema-keys.ts'
 import { minimal, refusals } from '../samples.ts'
 
 function put(into: Record<string, unknown>, [key = '', ...rest]: string[], value: unknown): Record<string, unknown> {
@@ -13,7 +13,7 @@ function put(into: Record<string, unknown>, [key = '', ...rest]: string[], value
 }
 
 const elsewhere = minimal({ nodes: { node1: { address: '10.9.9.9' } } })
-const all = allPlaces().flatMap((place) => {
+const all = allValidPaths().flatMap((place) => {
   const path = place.replaceAll('<name>', 'x').split('.')
   const example = exampleAt(path)
   return example === undefined ? [] : [[path, example] as const]

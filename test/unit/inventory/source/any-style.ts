@@ -75,8 +75,8 @@ export function read(text: string): unknown {
 }
 
 /** Whether removing characters from one text gives the other. */
-export function isWithin(part: string, whole: string): boolean {
+export function isWithin(part: string, fullText: string): boolean {
   let at = 0
-  for (let index = 0; index < whole.length; index++) if (whole[index] === part[at]) at++
+  for (let index = 0; index < fullText.length; index++) if (fullText[index] === part[at]) at++
   return at === part.length
 }

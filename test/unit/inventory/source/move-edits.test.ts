@@ -2,9 +2,10 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import type { Cluster } from '#inventory/model.ts'
-import { addressesOf, wished, type Move } from '#inventory/move.ts'
+import { addressesOf, endpointsAfterMove, type Move } from '#inventory/move.ts'
 import { canonicalAddress } from '#inventory/network/address.ts'
 import { moveEdits } from '#inventory/source/move-edits.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 import { runs } from '../../../long-run.ts'
 import { applied, endpointsOf, moveBy, moveTo } from '../moves.ts'
 import { minimal, resolved, withNode } from '../samples.ts'
@@ -67,7 +68,7 @@ test('edits existing ports and adds missing ones', () => {
 
 test('edits the common ssh.host if only the moved node uses it', () => {
   const ssh = { host: '10.0.0.2' }
-  const alone = { cluster: 'a', version: '3.6.18', nodes: { node2: { address: '10.0.0.2' } }, ssh }
+  const alone = { cluster: 'a', version: usualRelease, nodes: { node2: { address: '10.0.0.2' } }, ssh }
   const move = moveTo(resolved(alone), 'node2', '10.0.0.2', '10.0.0.9')
   expect(moveEdits(alone, move)).toContainEqual({ path: ['ssh', 'host'], from: '10.0.0.2', to: '10.0.0.9' })
   const nodes = { ...alone.nodes, node1: { address: '10.0.0.1', ssh: { port: 2222 } } }
@@ -180,7 +181,7 @@ const cases = fc.oneof(
   fc.tuple(inventory, target).map(([raw, wish]) => ({ raw, move: moveWith(resolved(raw), raw, wish) })),
   fc.tuple(inventory, request).map(([raw, wish]) => ({
     raw,
-    move: moveBy(resolved(raw), 'node2', (from) => wished(from, { ...wish, node: 'node2' })),
+    move: moveBy(resolved(raw), 'node2', (from) => endpointsAfterMove(from, { ...wish, node: 'node2' })),
   })),
 )
 

@@ -3,7 +3,7 @@ import { runInNewContext } from 'node:vm'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 
-import { sourceText } from '#inventory/source/print.ts'
+import { typeScriptText } from '#inventory/source/print.ts'
 
 /** Runs the text. The result is converted to JSON and back, as objects from another context have other prototypes. */
 function read(source: string): unknown {
@@ -19,7 +19,7 @@ test('every text keeps its value', () => {
   fc.assert(
     fc.property(fc.array(hostile), (parts) => {
       const text = parts.join('')
-      const source = sourceText(text)
+      const source = typeScriptText(text)
       expect(read(source)).toBe(JSON.parse(JSON.stringify(text)))
       expect(source).not.toMatch(/[\p{Cc}\p{Cf}\u2028\u2029]/u)
     }),
@@ -30,11 +30,11 @@ test('records with any keys, and lists, keep their values', () => {
   const value = fc.jsonValue({ depthSize: 'small' })
   fc.assert(
     fc.property(value, (each) => {
-      expect(read(sourceText(each))).toEqual(JSON.parse(JSON.stringify(each)))
+      expect(read(typeScriptText(each))).toEqual(JSON.parse(JSON.stringify(each)))
     }),
   )
   const proto = JSON.parse('{ "__proto__": { "address": "10.0.0.1" }, "a-b": 1, "1": 2 }') as object
-  expect(Object.keys(read(sourceText(proto)) as object).toSorted()).toEqual(['1', '__proto__', 'a-b'])
+  expect(Object.keys(read(typeScriptText(proto)) as object).toSorted()).toEqual(['1', '__proto__', 'a-b'])
 })
 
 test('short records are on one line, and records of records have a line for each entry', () => {
@@ -44,7 +44,7 @@ test('short records are on one line, and records of records have a line for each
     ssh: { user: "o'neil", sudo: true },
     long: { one: 'x'.repeat(60), two: ['y'.repeat(60)] },
   }
-  expect(sourceText(inventory)).toBe(`{
+  expect(typeScriptText(inventory)).toBe(`{
   cluster: 'prod',
   nodes: {
     node1: { address: '10.0.0.1' },

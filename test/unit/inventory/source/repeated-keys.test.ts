@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { loadInventory } from '#inventory/load.ts'
 import { mayRepeatKeys } from '#inventory/source/may-repeat-keys.ts'
 import { repeatedKeys } from '#inventory/source/repeated-keys.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 test.each([
   ['{ nodes: {\n a: { address: "1" },\n a: { address: "2" } } }', 'a is set in line 2 and line 3'],
@@ -44,7 +45,10 @@ test('a copied node in a JSON inventory gets a warning with both lines', async (
   const folder = mkdtempSync(join(tmpdir(), 'repeated-keys-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
   const nodes = ['"one": { "address": "10.0.0.1" }', '"one": { "address": "10.0.0.2" }'].join(',\n')
-  writeFileSync(join(folder, 'inventory.json'), `{ "cluster": "a", "version": "3.6.18", "nodes": {\n${nodes} } }`)
+  writeFileSync(
+    join(folder, 'inventory.json'),
+    `{ "cluster": "a", "version": "${usualRelease}", "nodes": {\n${nodes} } }`,
+  )
   const { warnings } = await loadInventory(undefined, { cwd: folder, connects: false })
   expect(warnings).toEqual([expect.stringContaining('one is set in line 2 and line 3')])
 })

@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest'
 
 import { replacedLines, withoutEdit } from '#inventory/source/replaced-lines.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 const node = (n: number, more = ''): string => `  node${n}: { address: '10.0.0.${n}' },${more}\n`
-const file = (nodes: string): string => `export default {\nnodes: {\n${nodes}},\nversion: '3.6.18',\n}\n`
+const file = (nodes: string): string => `export default {\nnodes: {\n${nodes}},\nversion: '${usualRelease}',\n}\n`
 
 test.each([
   ['the first line', file(node(1, ' // old') + node(2) + node(3)), file(node(2) + node(3))],

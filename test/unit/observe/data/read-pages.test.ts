@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { encode } from '#etcd/kv/protobuf.ts'
+import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { DatabaseWriter } from '#etcd/snapshot/bbolt-writer.ts'
 import { storedTtls } from '#etcd/snapshot/locks.ts'
@@ -19,7 +19,7 @@ function databaseWith(leases: number, pageSize: number): Buffer {
       const key = Buffer.alloc(8)
       key.writeBigInt64BE(BigInt(id))
       // oxfmt-ignore
-      add(key, encode([[1, id], [2, 60]]))
+      add(key, encodeProtobuf([[1, id], [2, 60]]))
     }
   })
   writer.finish()

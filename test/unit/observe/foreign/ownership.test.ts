@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { dataOwnershipOf, ownershipOf, type Ownership, type Part } from '#observe/foreign/ownership.ts'
+import { dataOwnershipOf, ownershipOf, type Ownership, type HostPart } from '#observe/foreign/ownership.ts'
 import type { ObservedFile, ReachedHost } from '#observe/state.ts'
 import { cluster, host } from '../samples.ts'
 
@@ -25,7 +25,7 @@ const unit = (path: string): string =>
 
 const ours = { kind: 'ours', cluster: of.name } as const
 
-test.each<[string, Part | 'data', (readonly [string, ObservedFile])[], Ownership, Partial<ReachedHost>?]>([
+test.each<[string, HostPart | 'data', (readonly [string, ObservedFile])[], Ownership, Partial<ReachedHost>?]>([
   ['no unit', 'unit', [], { kind: 'absent' }],
   ['our unit', 'unit', [[at.unit, file(marked(of.name))]], ours],
   ['settings of another cluster', 'settings', [[at.env, file(marked('other'))]], { kind: 'foreign', cluster: 'other' }],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { checkRemaining } from '#features/members/repair.ts'
+import { checkRemainingData } from '#features/members/repair.ts'
 import { compareHashes, type Hashes } from '#observe/integrity/compare-hashes.ts'
 import { integrityOf } from '#preflight/data/differing.ts'
 import { cluster, host } from '../samples.ts'
@@ -55,13 +55,13 @@ test.each([
 ])('with the hashes %s, node1 may be replaced: %s', (words, may) => {
   const of = cluster()
   const hosts = new Map(of.nodes.map(({ name }) => [name, host(of, name)]))
-  expect(checkRemaining(hashes(words), 'node1', { hosts })).toHaveLength(may ? 0 : 1)
+  expect(checkRemainingData(hashes(words), 'node1', { hosts })).toHaveLength(may ? 0 : 1)
 })
 
 test.each([
   ['1 2 1 1 1', 'etcd-deploy member replace node2'],
   ['- 2 1 1 1', 'etcd-deploy member remove node2'],
 ])('with the hashes %s, the refusal to replace node1 advises %s', (words, advice) => {
-  const [problem] = checkRemaining(hashes(words), 'node1', { hosts: new Map() })
+  const [problem] = checkRemainingData(hashes(words), 'node1', { hosts: new Map() })
   expect(problem?.error.next[0]).toBe(advice)
 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
-import { namedAddresses, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import { certificateAddressPattern, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
 import type { ObservedHost, ReachedHost } from '#observe/state.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../samples.ts'
 
@@ -82,10 +82,10 @@ test('a member reaches its peers if it has a connection to a healthy one', () =>
 test("converts the addresses of a member's certificate to the format of the kernel; returns none without TLS", () => {
   const file = { type: 'file' as const, mode: 0o644, owner: 'root', group: 'root', size: 1, modifiedS: 0 }
   const on = host(of, 'node1', { files: new Map([[layoutOf(of).peerCert, { ...file, text: certificate }]]) })
-  expect(namedAddresses({ ...of, tls: { ...of.tls, mode: 'mutual' } }, on)).toBe(
+  expect(certificateAddressPattern({ ...of, tls: { ...of.tls, mode: 'mutual' } }, on)).toBe(
     '0100000A|000000FD000000000000000001000000',
   )
-  expect(namedAddresses({ ...of, tls: { ...of.tls, mode: 'off' } }, on)).toBe('')
+  expect(certificateAddressPattern({ ...of, tls: { ...of.tls, mode: 'off' } }, on)).toBe('')
 })
 
 /** For 10.0.0.1, fd00::1 and the name `a`. */

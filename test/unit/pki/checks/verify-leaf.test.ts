@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 
 import { rejectionsOf } from '#pki/checks/verify-leaf.ts'
-import { encode, sequence } from '#pki/encoding/der.ts'
+import { encodeDer, sequence } from '#pki/encoding/der.ts'
 import { keyPem } from '#pki/keys.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { algorithm, craftCa, nameOf, text } from '../crafted.ts'
@@ -19,10 +19,10 @@ test.each([
   ['a TeletexString', nameOf(text(0x14, 'M\xfcller'))],
   ['a BMPString', nameOf(text(0x1e, '\0a\x04\x16'))],
   ['a NumericString', nameOf(text(0x12, '12'))],
-  ['a UTF8String with a byte order mark', nameOf(encode(0x0c, Buffer.from('\ufeffCA')))],
+  ['a UTF8String with a byte order mark', nameOf(encodeDer(0x0c, Buffer.from('\ufeffCA')))],
   [
     'two unsorted attributes in one set',
-    sequence(encode(0x31, ...['b', 'a'].map((cn) => algorithm('2.5.4.3', text(0x0c, cn))))),
+    sequence(encodeDer(0x31, ...['b', 'a'].map((cn) => algorithm('2.5.4.3', text(0x0c, cn))))),
   ],
 ])('the certificates of a CA whose name has %s repeat its bytes', async (_, name) => {
   const { certificate, key } = craftCa({ name })

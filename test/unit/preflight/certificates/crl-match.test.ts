@@ -11,7 +11,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { checkCrlMatch } from '#preflight/certificates/crl-match.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { cluster, host } from '../../observe/samples.ts'
-import { notBefore } from '../../pki/samples.ts'
+import { leafRequest, notBefore } from '../../pki/samples.ts'
 
 const of = cluster({ tls: { mode: 'mutual' } })
 const { clientCrl } = layoutOf(of)
@@ -54,4 +54,14 @@ test('accepts a host that does not have the latest revocation yet', async () => 
 test('ignores a damaged CRL and a CRL of another CA, which are replaced', async () => {
   expect(await checkCrlMatch(of, withList(Buffer.from('broken')), store)).toEqual([])
   expect(await checkCrlMatch(of, withList(foreign.crl()), older)).toEqual([])
+})
+
+test('tells a copy that its admin certificate is revoked, whichever key has signed the list', async () => {
+  const [admin] = await older.issue([{ ...leafRequest({ kind: 'client', cn: 'root' }), name: 'admin' }])
+  await foreign.revoke([{ ...revocation, serial: admin?.serial ?? '' }], {
+    thisUpdate: notBefore,
+    nextUpdate: notBefore,
+  })
+  const [refusal] = errorsOf(await checkCrlMatch(of, withList(foreign.crl()), older))
+  expect(refusal).toMatchObject({ code: 'pki-outdated', message: expect.stringContaining('admin certificate') })
 })

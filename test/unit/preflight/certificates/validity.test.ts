@@ -10,6 +10,7 @@ import type { ObservedState } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { expiredCaProblems, validityProblems } from '#preflight/certificates/validity.ts'
 import { openState } from '#state/state.ts'
+import { coded } from '../../../facts.ts'
 import { away, cluster, host } from '../../observe/samples.ts'
 
 const minuteMs = 60_000
@@ -60,8 +61,9 @@ test('an expired CA stops the run at once, with the command that replaces it', (
 
 test('a clock before the start of the certificate stops up, with one message for its host', () => {
   const [problem, ...more] = validityProblems(fresh.of, observed(fresh.of, { node2: 6 * minuteMs }), fresh.store)
-  expect(problem).toMatchObject({ error: { host: 'node2', exitCode: 1 } })
-  expect(problem?.error.message).toMatch(/by the host's clock, its certificate is not valid yet/)
+  expect(problem).toMatchObject({
+    error: { ...coded('certificate-not-yet-valid', 'its certificate'), host: 'node2', exitCode: 1 },
+  })
   expect(problem?.warning).toBeUndefined()
   expect(more).toEqual([])
 })
@@ -79,8 +81,7 @@ test('issues no certificate if a clock is before the start of the CA', async () 
   const after = await pki.open()
   expect(after?.leaf('node2', 'server')?.serial).toBe(store.leaf('node2', 'server')?.serial)
   const problems = validityProblems(of, behind, after)
-  expect(problems.map(({ error }) => error.host)).toEqual(['node2'])
-  expect(problems[0]?.error.message).toMatch(/by the host's clock, .* is not valid yet/)
+  expect(problems).toMatchObject([{ error: { code: 'certificate-not-yet-valid', host: 'node2' } }])
 })
 
 test('warns about revoked certificates of members, with the command, but not about those of clients', async () => {

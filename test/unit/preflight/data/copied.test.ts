@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { checkCopiedData } from '#preflight/data/copied.ts'
+import { coded } from '../../../facts.ts'
 import { cluster, host, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
@@ -14,8 +15,7 @@ const observed = (memberId: string) => ({
 
 test('a host with the data of another member must be replaced', () => {
   const [problem] = checkCopiedData(of, observed('a1'))
-  expect(problem?.error).toMatchObject({ host: 'node3', exitCode: 3 })
-  expect(problem?.error.message).toMatch(/^node3 has a copy of node1's data/)
+  expect(problem?.error).toMatchObject({ ...coded('data-copied', 'node3', 'node1'), host: 'node3', exitCode: 3 })
   expect(problem?.error.next).toEqual([expect.stringMatching(/member replace node3$/)])
 })
 

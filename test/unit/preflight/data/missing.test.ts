@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { dataGone } from '#preflight/data/missing.ts'
+import { missingDataError } from '#preflight/data/missing.ts'
 import { cluster, etcd, host, memberDirectories, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
@@ -19,5 +19,5 @@ test.each([
   const hosts = new Map(
     Object.entries({ node1, node2: leaderless('node2', false), node3: leaderless('node3', role === 'learner') }),
   )
-  expect(dataGone(of, 'node1', node1, { observed: { hosts } })[0]?.error.next.at(-1)).toContain(command)
+  expect(missingDataError(of, 'node1', node1, { observed: { hosts } })[0]?.error.next.at(-1)).toContain(command)
 })

@@ -5,6 +5,7 @@ import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedFile } from '#observe/state.ts'
 import { membershipProblems } from '#preflight/members/membership.ts'
+import { coded } from '../../../facts.ts'
 import { desiredState } from '../../desired/samples.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
@@ -105,7 +106,7 @@ test('another version is refused on each host that runs it', () => {
   const found = problems(of, memberEntries(of), '3.5.30')
   expect(found.map((error) => error.host)).toEqual(['node1', 'node2', 'node3'])
   for (const { exitCode } of found) expect(exitCode).toBe(3)
-  expect(found[0]?.message).toBe('etcd 3.5.30 runs here, but the inventory sets 3.6.18')
+  expect(found[0]).toMatchObject(coded('version-differs', '3.5.30', of.version))
   expect(found[0]?.next.join()).toMatch(/etcd-deploy upgrade/)
 })
 
@@ -117,9 +118,7 @@ test('uses the version of the installed binaries if no member runs', () => {
     ['/var/lib/etcd/member', folder],
   ])
   const hosts = new Map([['node1', host(of, 'node1', { etcd: undefined, process: undefined, files })]])
-  expect(errorsOf(membershipProblems(of, { hosts })).map(({ message }) => message)).toEqual([
-    'etcd 3.5.30 runs here, but the inventory sets 3.6.18',
-  ])
+  expect(errorsOf(membershipProblems(of, { hosts }))).toMatchObject([coded('version-differs', '3.5.30', of.version)])
 })
 
 test.each<[string, unknown, string]>([

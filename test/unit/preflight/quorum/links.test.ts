@@ -4,11 +4,11 @@ import type { Problem } from '#engine/problem.ts'
 import { statusOf } from '#features/status/evaluate.ts'
 import { statusText } from '#features/status/text/status-text.ts'
 import { successorsOf } from '#observe/members.ts'
-import type { ObservedState, PeerPort, PeerReached, ReachedHost } from '#observe/state.ts'
+import type { ObservedState, ObservedPeerPort, PeerReached, ReachedHost } from '#observe/state.ts'
 import { peerLinkProblems } from '#preflight/peer-links.ts'
-import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
+import { checkLinks, checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
 import { checkQuorumToRemove } from '#preflight/quorum/members.ts'
-import { guard, guardLinks } from '#preflight/quorum/restart.ts'
+import { guard } from '#preflight/quorum/restart.ts'
 import { arithmeticWithout } from '#steps/stop.ts'
 import { noColors } from '#ui/colors.ts'
 import { cluster, etcd, host, memberDirectories, metrics, reading, stopped } from '../../observe/samples.ts'
@@ -33,22 +33,25 @@ function listening(place: string, upS = 90): ReachedHost['process'] {
   return { executable: '', upS, environment: { ETCD_LISTEN_PEER_URLS: `http://${place}` } }
 }
 
-const finds = (to: string, port: PeerPort): Partial<ReachedHost> => ({ peerPorts: new Map([[to, port]]) })
+const finds = (to: string, port: ObservedPeerPort): Partial<ReachedHost> => ({ peerPorts: new Map([[to, port]]) })
 const stop = (name: string) => ({ host: name, what: 'stop', why: 'a test', takesDown: name })
 const codes = (state: ObservedState, check = guard): unknown[] =>
   names.map((name) => check(three, stop(name), state)?.error.code)
 
 describe('the quorum check', () => {
-  test.each<PeerPort>(['blocked', 'rejected', 'refused', 'unroutable'])('keeps the leader if a port is %s', (port) => {
-    const state = observed({ node2: finds('node3', port) })
-    for (const check of [guard, guardLinks])
-      expect(codes(state, check)).toEqual(['quorum-at-risk', undefined, undefined])
-    expect(arithmeticWithout(three, state, new Set(['node1']))).toContain('no link between node2 and node3')
-    expect(checkQuorumToRemove(three, { id: 'a1', name: 'node1' }, state)).toHaveLength(1)
-    expect(checkQuorumToRemove(three, { id: 'b2', name: 'node2' }, state)).toEqual([])
-  })
+  test.each<ObservedPeerPort>(['blocked', 'rejected', 'refused', 'unroutable'])(
+    'keeps the leader if a port is %s',
+    (port) => {
+      const state = observed({ node2: finds('node3', port) })
+      for (const check of [guard, checkLinks])
+        expect(codes(state, check)).toEqual(['quorum-at-risk', undefined, undefined])
+      expect(arithmeticWithout(three, state, new Set(['node1']))).toContain('no link between node2 and node3')
+      expect(checkQuorumToRemove(three, { id: 'a1', name: 'node1' }, state)).toHaveLength(1)
+      expect(checkQuorumToRemove(three, { id: 'b2', name: 'node2' }, state)).toEqual([])
+    },
+  )
 
-  test.each<PeerPort>(['blocked', 'refused'])('lets a hanging member restart, whose port is %s', (port) => {
+  test.each<ObservedPeerPort>(['blocked', 'refused'])('lets a hanging member restart, whose port is %s', (port) => {
     const node3 = { etcd: etcd(three, 'node3', { healthy: false, status: undefined }) }
     const refusals = (node2: Partial<ReachedHost>): Problem[] =>
       checkLinksAhead(three, observed({ node1: finds('node3', port), node2, node3 }), () => names.map(stop))

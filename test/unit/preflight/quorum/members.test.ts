@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
-import { checkQuorumToRemove, checkQuorumToReplace, withoutList } from '#preflight/quorum/members.ts'
+import { checkQuorumToRemove, checkQuorumToReplace, refusalWithoutMemberList } from '#preflight/quorum/members.ts'
 import { errorsOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
@@ -112,7 +112,7 @@ test('the only member cannot be replaced, and the advice names no other members 
   const single: Cluster = { ...of, nodes: of.nodes.slice(0, 1) }
   const refusals = [
     checkQuorumToReplace(single, 'node1', observed(['node1'], [one])),
-    withoutList(single, 'node1', observed([], [one]), 'replaced'),
+    refusalWithoutMemberList(single, 'node1', observed([], [one]), 'replaced'),
   ]
   for (const problems of refusals)
     expect(errorsOf(problems)).toMatchObject([

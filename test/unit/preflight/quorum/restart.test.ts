@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest'
 
 import type { Change } from '#engine/playbook.ts'
+import { refusalOn } from '#engine/problem.ts'
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { Cluster } from '#inventory/model.ts'
 import type { ObservedHost, ObservedState } from '#observe/state.ts'
-import { guard, checkStopWhileCorrupt, guardWhileCorrupt } from '#preflight/quorum/restart.ts'
+import { guard } from '#preflight/quorum/restart.ts'
+import { refusalsOfFullStop, stopChecks } from '#preflight/quorum/stop-checks.ts'
 import { errorsOf, refusalOf } from '../../errors-of.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
@@ -147,18 +149,25 @@ describe('while the alarm CORRUPT is active', () => {
   })
 
   test('an operation that restarts members is refused before it starts, even with --allow-downtime', () => {
-    expect(refusalOf(guardWhileCorrupt(restart('node1'), alarmed('alarm:CORRUPT ')))).toMatchObject({
+    const checks = stopChecks.filter(({ mayClearUp }) => mayClearUp !== true)
+    expect(refusalOf(guard(three, restart('node1'), alarmed('alarm:CORRUPT '), checks))).toMatchObject({
       allowable: false,
     })
-    expect(guardWhileCorrupt(restart('node1'), observed(three))).toBeUndefined()
+    expect(guard(three, restart('node1'), observed(three), checks)).toBeUndefined()
+  })
+
+  test('a check that consent overrides does not hide the alarm, even if it comes first in the list', () => {
+    const lenient = { check: () => refusalOn('node1', { message: 'lenient' })[0], consentOverrides: true }
+    const refusal = guard(three, restart('node1'), alarmed('alarm:CORRUPT '), [lenient, ...stopChecks])
+    expect(refusalOf(refusal)).toMatchObject({ allowable: false, error: { code: 'alarm-corrupt' } })
   })
 
   test('a stop of the whole cluster is refused while a member is healthy', () => {
-    const error = errorsOf(checkStopWhileCorrupt(alarmed('alarm:CORRUPT ')))[0]
+    const names = three.nodes.map(({ name }) => name)
+    const error = errorsOf(refusalsOfFullStop(three, names, alarmed('alarm:CORRUPT ')))[0]
     expect(error).toMatchObject({ exitCode: 3, answered: 'CORRUPT of no particular member' })
-    expect(error?.next.join()).toContain('--allow-downtime')
-    expect(errorsOf(checkStopWhileCorrupt(observed(three)))[0]).toBeUndefined()
-    expect(errorsOf(checkStopWhileCorrupt(alarmed('memberID:161 alarm:NOSPACE ')))[0]).toBeUndefined()
+    expect(errorsOf(refusalsOfFullStop(three, names, observed(three)))[0]).toBeUndefined()
+    expect(errorsOf(refusalsOfFullStop(three, names, alarmed('memberID:161 alarm:NOSPACE ')))[0]).toBeUndefined()
   })
 
   test('a stopped member may be started, and a full quota does not block the restart that raises it', () => {

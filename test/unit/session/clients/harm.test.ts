@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 
-import { harmAfterReload } from '#session/clients/harm.ts'
+import { reasonsToPauseAfterReload } from '#session/clients/harm.ts'
 import { skipSleeps } from '../../../clock.ts'
 import { answering, app, connection, hostAnswer } from '../../observe/clients/sample-clients.ts'
 import { cluster } from '../../observe/samples.ts'
@@ -37,5 +37,5 @@ test.each([
     cluster: cluster({ tls: { clients: { [name]: { cn: name, deliver: { to: [to], directory: '/etc/app' } } } } }),
     connections: new Map([connectedTo('node1', answering(answers))]),
   })
-  expect(await harmAfterReload(session, operation)).toEqual(reason === undefined ? [] : [expect.stringContaining(reason)])
+  expect(await reasonsToPauseAfterReload(session, operation)).toEqual(reason === undefined ? [] : [expect.stringContaining(reason)])
 })

@@ -5,15 +5,15 @@ import type { RunEvent } from '#engine/events.ts'
 import type { Host } from '#host/host.ts'
 import { reportClients } from '#session/clients/after.ts'
 import { reportClientsAfterFailure } from '#session/clients/at-end.ts'
-import { confirmCut, mayCutClients } from '#session/clients/before.ts'
-import type { Cut } from '#session/clients/cut.ts'
+import { confirmDisruption, mayDisruptClients } from '#session/clients/before.ts'
+import type { Disruption } from '#session/clients/disruption.ts'
 import { skipSleeps } from '../../../clock.ts'
 import { app, connection, hostAnswer } from '../../observe/clients/sample-clients.ts'
 import { connectedTo, sampleSession } from '../sample-session.ts'
 
 // A step that can cut off a connected client says so beforehand, and checks afterwards that the client is back.
 
-const cut: Cut = { what: 'the members will close http', fix: ['use https'] }
+const cut: Disruption = { what: 'the members will close http', fix: ['use https'] }
 const connected = (): string => hostAnswer([connection()])
 const rejected = (): string =>
   hostAnswer(
@@ -50,7 +50,7 @@ test.each([
   ['silent', () => hostAnswer([]), [`client-missing ${app}`], 0],
 ])('names a client before the step, and reports that it is %s', async (_, answer, after, code) => {
   const { session, host, warnings } = setUp()
-  await confirmCut(session, cut)
+  await confirmDisruption(session, cut)
   host.answer = answer
   expect(await reportClients(session.watched)).toBe(code)
   expect(warnings).toEqual([`client-at-risk ${app}`, ...after])
@@ -59,7 +59,7 @@ test.each([
 
 test('an intended rejection is named, and is no failure', async () => {
   const { session, host, warnings } = setUp()
-  await confirmCut(session, { ...cut, intends: 'no-tls' })
+  await confirmDisruption(session, { ...cut, intends: 'no-tls' })
   host.answer = rejected
   expect(await reportClients(session.watched)).toBe(0)
   expect(warnings).toContain(`client-rejected ${app}`)
@@ -67,17 +67,17 @@ test('an intended rejection is named, and is no failure', async () => {
 
 test('a no on the terminal stops the command', async () => {
   const { session } = setUp(() => Promise.resolve(false))
-  await expect(confirmCut(session, cut)).rejects.toMatchObject({ code: 'not-confirmed' })
+  await expect(confirmDisruption(session, cut)).rejects.toMatchObject({ code: 'not-confirmed' })
 })
 
 test('only warns without a terminal', async () => {
   const { session } = setUp(() => Promise.reject(refusedError({ code: 'input-needed', message: 'no terminal' })))
-  expect(await mayCutClients(session, cut)).toBe(true)
+  expect(await mayDisruptClients(session, cut)).toBe(true)
 })
 
 test.each([{ continue: true }, { pause: false }] as const)('only warns with %j', async (options) => {
   const { session, warnings, ask } = setUp()
-  expect(await mayCutClients(session, cut, options)).toBe(true)
+  expect(await mayDisruptClients(session, cut, options)).toBe(true)
   expect(warnings).toHaveLength(1)
   expect(ask.confirm).not.toHaveBeenCalled()
 })
@@ -88,7 +88,7 @@ test.each(['before', 'after'])('a probe that fails %s the step blocks nothing, a
     throw new Error('the connection was lost')
   }
   if (when === 'before') host.answer = fail
-  await confirmCut(session, cut)
+  await confirmDisruption(session, cut)
   host.answer = fail
   expect(await reportClients(session.watched)).toBe(0)
   expect(warnings.at(-1)).toBe('clients-unknown')
@@ -96,14 +96,14 @@ test.each(['before', 'after'])('a probe that fails %s the step blocks nothing, a
 
 test('a job that the step could not hit may end', async () => {
   const { session, host, warnings } = setUp()
-  await confirmCut(session, { ...cut, hits: () => false })
+  await confirmDisruption(session, { ...cut, affects: () => false })
   host.answer = () => hostAnswer([])
   expect([await reportClients(session.watched), warnings, host.written]).toEqual([0, [], []])
 })
 
 test('a command that fails after its step still names and notes the client that it has cut off', async () => {
   const { session, host, warnings } = setUp()
-  await confirmCut(session, cut)
+  await confirmDisruption(session, cut)
   host.answer = rejected
   await reportClientsAfterFailure(new Error('the last check'), session.watched)
   expect(warnings.at(-1)).toBe(`client-rejected ${app}`)

@@ -8,9 +8,9 @@ const connected = readingAt(10, { connections: [connection()] })
 const back = [connection('node2')]
 const rejections = (...seconds: number[]) => attempts('distrusts-member', seconds)
 
-function judge(before: ClientReading, now: ClientReading, hasCut = true): string {
+function judge(before: ClientReading, now: ClientReading, hasDisruption = true): string {
   const ended = readingAt(30, { connections: now.connections })
-  const { rejected, missing, isSettled } = verdictOn({ before: [before], after: [ended, now], hasCut })
+  const { rejected, missing, isSettled } = verdictOn({ before: [before], after: [ended, now], hasDisruption })
   const found = [
     ...rejected.map(({ isNew, isKnown }) => (isNew ? (isKnown ? 'cut off' : 'only noted') : 'rejected before')),
     ...missing.map(() => 'missing'),
@@ -38,7 +38,7 @@ test.each([
 
 test('a connection that is seen once is a short one, or a failing handshake', () => {
   const verdict = (now: ClientReading) =>
-    verdictOn({ before: [connected], after: [readingAt(30, { connections: back }), now], hasCut: true })
+    verdictOn({ before: [connected], after: [readingAt(30, { connections: back }), now], hasDisruption: true })
   expect(verdict(readingAt(31))).toEqual({ rejected: [], missing: [], isSettled: true })
   expect(verdict(readingAt(31, { rejections: rejections(30) })).rejected).toMatchObject([{ address: app }])
 })

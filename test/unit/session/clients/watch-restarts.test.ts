@@ -32,7 +32,7 @@ function setUp(reading: ClientReading, answers: (() => string)[], current: strin
   skipSleeps()
   const run = vi.fn<ReturnType<typeof answering>>(answering(answers))
   const session = sampleSession({ connections: new Map([connectedTo('node1', run)]) })
-  const step = { session, reading, cut: { what: 'the members will change client-cert-auth', fix: [] } }
+  const step = { session, reading, disruption: { what: 'the members will change client-cert-auth', fix: [] } }
   const check = watchRestarts(step, members(current), { isOperation: false })
   const after = async (...restarted: string[]): Promise<unknown> =>
     check?.(members([...current, ...restarted])).catch((error: unknown) => error)

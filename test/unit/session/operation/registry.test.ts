@@ -5,7 +5,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import { changeBackLine } from '#features/addresses/change-line.ts'
 import type { Cluster, Endpoints } from '#inventory/model.ts'
 import type { ObservedHost, ReachedHost, ObservedState } from '#observe/state.ts'
-import { progressOf } from '#session/operation/registry.ts'
+import { readOperationProgress } from '#session/operation/registry.ts'
 import { away, cluster, etcd, host, memberEntries, stopped } from '../../observe/samples.ts'
 
 const of = cluster()
@@ -122,20 +122,22 @@ test.each<[string, string, OperationRecord['args'], ObservedState, string]>([
   ],
   ['the operation cannot be cancelled', 'snapshot restore', {}, observed(), 'changed'],
 ])('if %s, the progress of %s is reported', async (_, name, args, state, kind) => {
-  expect((await progressOf(of, operation(name, args), state)).kind).toBe(kind)
+  expect((await readOperationProgress(of, operation(name, args), state)).kind).toBe(kind)
 })
 
 test('a snapshot-count of 100 shows that the upgrade has restarted the member, unless the inventory sets it', async () => {
   const process = { executable: '', upS: 90, environment: { ETCD_SNAPSHOT_COUNT: '100' } }
   const state = observed({ node1: host(of, 'node1', { process }) })
   const upgrade = operation('upgrade', { from: '3.6.18', to: '3.7.5' })
-  expect((await progressOf(of, upgrade, state)).kind).toBe('changed')
-  expect((await progressOf(cluster({ settings: { 'snapshot-count': 100 } }), upgrade, state)).kind).toBe('nothing')
+  expect((await readOperationProgress(of, upgrade, state)).kind).toBe('changed')
+  expect((await readOperationProgress(cluster({ settings: { 'snapshot-count': 100 } }), upgrade, state)).kind).toBe(
+    'nothing',
+  )
 })
 
 test('if an operation has changed something, the commands to finish it or to roll it back are listed', async () => {
   const next = async (name: string, args: OperationRecord['args'], state: ObservedState) => {
-    const progress = await progressOf(of, operation(name, args), state)
+    const progress = await readOperationProgress(of, operation(name, args), state)
     return progress.kind === 'nothing' ? [] : progress.next
   }
   expect(await next('member add', { node: 'node3' }, observed())).toEqual([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import type { OperationRecord } from '#engine/operation.ts'
 import type { ObservedHost } from '#observe/state.ts'
-import { waysOutNow } from '#session/operation/ways-out.ts'
+import { readCommandsToEnd } from '#session/operation/ways-out.ts'
 import { away, cluster, host, stopped } from '../../observe/samples.ts'
 import { sampleSession } from '../sample-session.ts'
 
@@ -29,13 +29,13 @@ test.each<[string, ObservedHost, string]>([
   ],
 ])('the member of a lost host can be %s', async (_, node2, repairs) => {
   const hosts = new Map(Object.entries({ node1: host(of, 'node1'), node2, node3: away }))
-  const next = await waysOutNow(sampleSession({ cluster: of }), record, { hosts })
+  const next = await readCommandsToEnd(sampleSession({ cluster: of }), record, { hosts })
   expect(next.at(-1)).toBe(`or, if the host of node3 is permanently lost: ${repairs}`)
 })
 
 test('without a quorum, no member can be repaired, so the way out is recover', async () => {
   const hosts = new Map(Object.entries({ node1: stopped(of, 'node1'), node2: away, node3: away }))
-  const next = await waysOutNow(sampleSession({ cluster: of }), record, { hosts })
+  const next = await readCommandsToEnd(sampleSession({ cluster: of }), record, { hosts })
   expect(next.at(-1)).toMatch(/: etcd-deploy recover --gone node2,node3$/)
   expect(next.join()).not.toContain('member remove')
 })

@@ -5,7 +5,9 @@ import { onceInstalled, textFile } from '#desired/file.ts'
 import { checkedStage } from '#features/cluster/run/validate-step.ts'
 import { askingBeforeOlderFiles } from '#session/stages/ask-before-older-files.ts'
 import { hostsProvider } from '#session/stages/hosts-provider.ts'
+import { configuration } from '#steps/configuration.ts'
 import { stage } from '#steps/playbook.ts'
+import { rollingRestart } from '#steps/rolling-restart.ts'
 import restart from '../../../../playbooks/restart.ts'
 import rotateCerts from '../../../../playbooks/rotate-certs.ts'
 import tlsEnable from '../../../../playbooks/tls-enable.ts'
@@ -70,10 +72,10 @@ test.each<[string, Scene, number]>([
 })
 
 test.each([
-  ['configuration', 1],
-  ['rolling restart', 1],
-  ['chrony', 0],
-])("for a user's step %s without inputs, as written for 1.0.0, the user is asked %i times", async (name, times) => {
-  const stages = [checkedStage(stage('mine', [{ name, next: () => [] }]))]
+  ['adapts configuration', { ...configuration, next: () => [] }, 1],
+  ['adapts rollingRestart', { ...rollingRestart, next: () => [] }, 1],
+  ['writes other files', { name: 'chrony', next: () => [] }, 0],
+])('a step in the playbook of a user that %s', async (_, step, times) => {
+  const stages = [checkedStage(stage('mine', [step]))]
   expect((await asked({ stages })).questions).toHaveLength(times)
 })

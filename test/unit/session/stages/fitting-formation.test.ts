@@ -9,7 +9,7 @@ import type { Cluster } from '#inventory/model.ts'
 import { crlTimes } from '#pki/revocation/crl-times.ts'
 import type { ProviderOptions } from '#session/stages/cluster-change.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
-import { ownChange, presentFiles, wholeInventory } from '#session/stages/scope.ts'
+import { singleChange, presentFiles, wholeInventory } from '#session/stages/scope.ts'
 import { openState } from '#state/state.ts'
 import { deploy, onController, storeOf, withFile, type Deployed } from '../../observe/deployed-hosts.ts'
 import { cluster } from '../../observe/samples.ts'
@@ -28,7 +28,7 @@ async function prepare(
   const { signal } = new AbortController()
   const uses = { binaries: false, secretsOf: [] }
   const provider = await EtcdProvider.open(
-    { cluster: of, emit, signal, scope: ownChange, uses, ...change },
+    { cluster: of, emit, signal, scope: singleChange, uses, ...change },
     openState(of),
   )
   try {
@@ -67,7 +67,7 @@ describe('a run that writes no files', () => {
     await changes[what]?.(newer)
     const hosts = await deploy(newer)
     expect(await prepare(older, hosts, { scope: presentFiles })).toEqual({ warnings: [code], restarts: [] })
-    expect(await prepare(older, hosts, { scope: ownChange })).toEqual({ refused: code })
+    expect(await prepare(older, hosts, { scope: singleChange })).toEqual({ refused: code })
   })
 
   test('needs no pki/, and creates none', async () => {

@@ -7,6 +7,7 @@ import { noColors } from '#ui/colors.ts'
 import type { Renderer } from '#ui/renderer.ts'
 import { terminalRenderer } from '#ui/terminal/renderer.ts'
 import { clean } from '#ui/text.ts'
+import { usualRelease } from '../../../lab/releases/versions.ts'
 
 let written: string
 let renderer: Renderer
@@ -30,7 +31,7 @@ const summary = {
   commands: {},
   bytesSent: {},
 }
-const begin: RunEvent = { type: 'run-begin', command: 'up', cluster: 'prod', version: '3.6.18', nodes: ['node1'] }
+const begin: RunEvent = { type: 'run-begin', command: 'up', cluster: 'prod', version: usualRelease, nodes: ['node1'] }
 const change = { id: 'c1', host: 'node1', what: 'write unit' }
 
 function play(...events: RunEvent[]): void {
@@ -66,7 +67,7 @@ test('after a run, its heading, stages and summary remain, and the cursor is vis
   )
   const lines = await screen()
   expect(lines).toEqual([
-    'etcd-deploy up  prod · etcd 3.6.18 · 1 host',
+    `etcd-deploy up  prod · etcd ${usualRelease} · 1 host`,
     expect.stringMatching(/^✔ Files {2}node1 {2}write unit +\d+\.\d s$/),
     '✔ Done in 1.0 s',
     '  1 host changed: node1',

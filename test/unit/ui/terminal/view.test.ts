@@ -4,7 +4,7 @@ import { suggest } from '#base/suggest.ts'
 import type { RunEvent } from '#engine/events.ts'
 import { noColors } from '#ui/colors.ts'
 import { newBlock, type Block } from '#ui/terminal/block.ts'
-import type { Screen } from '#ui/terminal/row.ts'
+import type { ScreenContext } from '#ui/terminal/row.ts'
 import { updateBlock } from '#ui/terminal/update-block.ts'
 import { view } from '#ui/terminal/view.ts'
 import { widthOf } from '#ui/text.ts'
@@ -24,12 +24,12 @@ function at(ms: number, ...events: RunEvent[]): void {
   for (const event of events) updateBlock(block, event, nowMs)
 }
 
-function seen(screen: Partial<Screen> = {}): string[] {
+function seen(screen: Partial<ScreenContext> = {}): string[] {
   return view(block, { columns: 81, rows: 24, nowMs, colors: noColors, isLast: false, ...screen })
 }
 
 /** Replaces the space before the right edge by a bar. */
-function texts(screen: Partial<Screen> = {}): string[] {
+function texts(screen: Partial<ScreenContext> = {}): string[] {
   return seen(screen).map((line) => line.replace(/(\S) {3,}/g, '$1 | '))
 }
 

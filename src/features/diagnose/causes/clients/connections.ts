@@ -4,17 +4,18 @@ import { ratio } from '../../numbers.ts'
 import { descriptorsOf } from '../../signs/descriptors.ts'
 import { numberText } from '../../wording.ts'
 
+/** Finds clients that open connections very fast, or hold very many, during the measurement (`facts.now`). */
 export const connections: Cause = {
   finding: 'connections',
-  victimOf: ['login-storm', 'watchers'],
+  explainedBy: ['login-storm', 'watchers'],
   find: (facts) =>
     facts.hosts.flatMap((host): Suspect[] => {
       const { used, limit, isShort, ofClients = used } = descriptorsOf(host)
-      const opened = ratio(busiest(host, 'opened')?.opened ?? 0, host.sample?.seconds ?? 0)
-      const isChurn = opened >= 50 && facts.hurts(facts.now, host.name)
+      const openedPerS = ratio(busiest(host, 'opened')?.opened ?? 0, host.sample?.seconds ?? 0)
+      const isChurn = openedPerS >= 50 && facts.clientsSuffer(facts.now, host.name)
       // Clients are not to blame for a limit that a few hundred connections reach.
-      const fillLimit = isShort && ofClients >= Math.max(500, used / 2)
-      if (!isChurn && !fillLimit && (busiest(host, 'connections')?.connections ?? 0) < 3000) return []
+      const clientsFillLimit = isShort && ofClients >= Math.max(500, used / 2)
+      if (!isChurn && !clientsFillLimit && (busiest(host, 'connections')?.connections ?? 0) < 3000) return []
       const client = busiest(host, isChurn ? 'opened' : 'connections')
       const evidence = [
         facts.on(host.name, 'no-descriptors').length > 0 && 'etcd logged "too many open files"',

@@ -4,7 +4,7 @@ import { belowText } from '../../wording.ts'
 
 export const largeDelete: Cause = {
   finding: 'large-delete',
-  victimOf: ['disk-stall', 'disk-slow', 'compaction-pause', 'write-flood'],
+  explainedBy: ['disk-stall', 'disk-slow', 'compaction-pause', 'write-flood'],
   find: (facts) =>
     slowEverywhere(
       facts,

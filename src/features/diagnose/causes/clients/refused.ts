@@ -1,24 +1,28 @@
 import type { Cause, Suspect } from '../../cause.ts'
-import { hostsOf, type Facts } from '../../facts.ts'
+import { hostsOfSigns, type DiagnosisFacts } from '../../facts.ts'
 import type { FailureJson } from '../../model.ts'
 import { sum } from '../../numbers.ts'
-import { lengthMs, type Span } from '../../spans.ts'
+import { lengthMs, type TimeSpan } from '../../spans.ts'
 import {
   failureLines,
   failuresSinceStart,
   isRefusal,
-  leastFailures,
+  minFailures,
   mayBeOwnRefusal,
   sampledFailures,
 } from '../../symptoms/failures.ts'
 
+/**
+ * Finds requests that etcd has refused: during the sample (the measurement at `facts.now`), or else since its start.
+ * `isLatent` says that refusals explain no slow request and no election.
+ */
 export const requestsRefused: Cause = {
   finding: 'requests-refused',
   isLatent: true,
-  victimOf: ['alarm', 'login-storm', 'write-flood'],
+  explainedBy: ['alarm', 'login-storm', 'write-flood'],
   find(facts) {
     const present = suspects(sampledFailures(facts), facts.now, 'refuses requests', 'certain')
-    return present.length > 0 ? present : past(facts)
+    return present.length > 0 ? present : pastSuspects(facts)
   },
   next: () => ["read the error in the client's log, as etcd does not record who sent these requests"],
 }
@@ -33,26 +37,37 @@ const meanings: Record<string, string> = {
   FailedPrecondition: 'the member is a learner or not the leader, or a lease, user or role is not as expected',
 }
 
-/** The counters have no times, so they count only if the process is not much older than the period. */
-function past(facts: Facts): Suspect[] {
+/**
+ * etcd's counters of failed requests have no times. Use them only if the member's process is not much older than the
+ * examined period.
+ */
+function pastSuspects(facts: DiagnosisFacts): Suspect[] {
   const { sinceMs, untilMs } = facts.recording
   const period = { fromMs: sinceMs, toMs: facts.now.fromMs }
   const oldestMs = sinceMs - Math.max(600_000, lengthMs(period))
-  const young = facts.hosts.filter(({ after }) => 1000 * (after?.figures.startedAtS ?? 0) >= oldestMs)
+  const recentlyStarted = facts.hosts.filter(({ after }) => 1000 * (after?.figures.startedAtS ?? 0) >= oldestMs)
+  // With `--until`, the period ends in the past, and the failures may have happened after it.
   if (untilMs < facts.now.fromMs) return []
-  const failures = young.flatMap((host) =>
+  const failures = recentlyStarted.flatMap((host) =>
     failuresSinceStart(host).filter((failure) => !mayBeOwnRefusal(host, failure)),
   )
   return suspects(failures, period, 'has refused requests since its start, at unknown times', 'possible')
 }
 
-function suspects(all: readonly FailureJson[], span: Span, what: string, certainty: Suspect['certainty']): Suspect[] {
+function suspects(
+  all: readonly FailureJson[],
+  span: TimeSpan,
+  what: string,
+  certainty: Suspect['certainty'],
+): Suspect[] {
   const failures = all.filter(isRefusal)
-  if (sum(failures, ({ count }) => count) < (certainty === 'certain' ? 1 : 4) * leastFailures) return []
+  // Failures at unknown times are weaker evidence than those of the sample, so four times as many are needed.
+  if (sum(failures, ({ count }) => count) < (certainty === 'certain' ? 1 : 4) * minFailures) return []
   const statuses = [...new Set(failures.map(({ status }) => status))].filter((each) => Object.hasOwn(meanings, each))
   const evidence = [...failureLines(failures), ...statuses.map((status) => `${status}: ${meanings[status]}`)]
-  const victimOf = statuses.every((status) => status === 'ResourceExhausted')
+  // A full database explains these refusals, so report what has filled it instead.
+  const explainedBy = statuses.every((status) => status === 'ResourceExhausted')
     ? (['key-leak', 'compaction-stopped', 'free-pages'] as const)
     : []
-  return [{ span, hosts: hostsOf(failures), certainty, message: `etcd ${what}`, evidence, victimOf }]
+  return [{ span, hosts: hostsOfSigns(failures), certainty, message: `etcd ${what}`, evidence, explainedBy }]
 }

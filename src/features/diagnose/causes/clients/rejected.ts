@@ -1,11 +1,15 @@
 import { suggest } from '#base/suggest.ts'
 import { explainRejection, rejectionReasons, type RejectionReason } from '#observe/clients/rejections.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import { countOf, hostsOf, type Facts, type Sign } from '../../facts.ts'
+import { signCount, hostsOfSigns, type DiagnosisFacts, type LoggedSign } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import { rejectedBursts } from '../../signs/rejections.ts'
 import { amountOf, clockText, listText } from '../../wording.ts'
 
+/**
+ * Finds callers whose TLS connections etcd has rejected. Those that may be only a health check (a probe) are reported
+ * as harmless. A rejection explains no slow request (`isLatent`), but makes its client fail (`isGrave`).
+ */
 export const clientRejected: Cause = {
   finding: 'client-rejected',
   isLatent: true,
@@ -13,7 +17,7 @@ export const clientRejected: Cause = {
   find: (facts) =>
     rejectionReasons.flatMap((reason): Suspect[] => {
       const rejected = facts.signs('client-rejected').filter(({ name }) => name === reason)
-      const isProbe = (sign: Sign): boolean => explainRejection(reason).mayBeProbe && !isAbsentClient(facts, sign)
+      const isProbe = (sign: LoggedSign): boolean => explainRejection(reason).mayBeProbe && !isAbsentClient(facts, sign)
       return [...Map.groupBy(rejected, isProbe)].flatMap(([isHarmless, signs]) =>
         suspectsOf(facts, reason, signs, isHarmless),
       )
@@ -23,23 +27,34 @@ export const clientRejected: Cause = {
   ],
 }
 
-/** If the client at an address is connected, a caller without a certificate is another program. */
-function isAbsentClient({ recording: { cutOffClients, hosts } }: Facts, { address = '' }: Sign): boolean {
+/**
+ * Whether the rejected address is that of a client that a command has recently cut off, and has no connection now. If
+ * that client is connected, the rejected caller is another program on its machine.
+ */
+function isAbsentClient(
+  { recording: { cutOffClients, hosts } }: DiagnosisFacts,
+  { address = '' }: LoggedSign,
+): boolean {
   if (cutOffClients?.includes(address) !== true) return false
   return !hosts.some(({ sample }) => sample?.clients.some((each) => each.address === address && each.connections > 0))
 }
 
-function suspectsOf(facts: Facts, reason: RejectionReason, rejected: readonly Sign[], isHarmless: boolean): Suspect[] {
+function suspectsOf(
+  facts: DiagnosisFacts,
+  reason: RejectionReason,
+  rejected: readonly LoggedSign[],
+  isHarmless: boolean,
+): Suspect[] {
   const { why, fix, mayBeProbe } = explainRejection(reason)
   const spans = rejectedBursts(facts, rejected)
   const signs = spans.flatMap(({ items }) => items)
   const clients = ranked(
     Map.groupBy(signs, ({ address }) => address),
-    ([, own]) => countOf(own),
+    ([, clientSigns]) => signCount(clientSigns),
   )
-  const lines = clients.map(([address, own]) => {
-    const times = `from ${clockText(own[0]?.atMs ?? 0)} to ${clockText(own.at(-1)?.atMs ?? 0)}`
-    return `${listText(hostsOf(own))} rejected ${amountOf(countOf(own), 'connection')} of ${address}, ${times}`
+  const lines = clients.map(([address, clientSigns]) => {
+    const times = `from ${clockText(clientSigns[0]?.atMs ?? 0)} to ${clockText(clientSigns.at(-1)?.atMs ?? 0)}`
+    return `${listText(hostsOfSigns(clientSigns))} rejected ${amountOf(signCount(clientSigns), 'connection')} of ${address}, ${times}`
   })
   const others =
     clients.length > 1 ? `, like ${amountOf(clients.length - 1, isHarmless ? 'other caller' : 'other client')}` : ''
@@ -49,8 +64,9 @@ function suspectsOf(facts: Facts, reason: RejectionReason, rejected: readonly Si
   ]
   return spans.map((span) => ({
     span,
-    hosts: hostsOf(signs),
+    hosts: hostsOfSigns(signs),
     certainty: mayBeProbe ? 'likely' : 'certain',
+    // Each subject becomes a separate finding.
     subject: `${reason} ${isHarmless}`,
     isHarmless,
     message: `${isHarmless ? 'a caller' : 'the client'} at ${clients[0]?.[0]} ${why}${others}`,

@@ -1,10 +1,14 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import type { Facts } from '../../facts.ts'
-import { spaceText } from '../../signs/space.ts'
+import type { DiagnosisFacts } from '../../facts.ts'
+import { diskSpaceText } from '../../signs/space.ts'
 import { bursts } from '../../spans.ts'
 import { listText } from '../../wording.ts'
 
+/**
+ * Finds the times in which etcd had the alarm NOSPACE or CORRUPT. An alarm explains no slow request (`isLatent`), but
+ * makes clients fail (`isGrave`).
+ */
 export const alarm: Cause = {
   finding: 'alarm',
   isLatent: true,
@@ -15,8 +19,9 @@ export const alarm: Cause = {
     return [
       ...periods(facts, 'NOSPACE', isOutOfSpace).map((suspect): Suspect => ({
         ...suspect,
-        evidence: ['a database reached its quota', figures && `now, ${spaceText(facts, figures)}`],
-        victimOf: suspect.span.toMs < facts.now.toMs ? [] : ['key-leak', 'compaction-stopped', 'free-pages'],
+        evidence: ['a database reached its quota', figures && `now, ${diskSpaceText(facts, figures)}`],
+        // While the alarm is active, report what has filled the database instead.
+        explainedBy: suspect.span.toMs < facts.now.toMs ? [] : ['key-leak', 'compaction-stopped', 'free-pages'],
       })),
       ...periods(facts, 'CORRUPT', corrupt !== undefined).map((suspect) => ({
         ...suspect,
@@ -27,7 +32,8 @@ export const alarm: Cause = {
   next: () => [`for the alarms that are still active, and their fix: ${suggest`status`}`],
 }
 
-function periods(facts: Facts, name: string, isActive: boolean): Omit<Suspect, 'evidence'>[] {
+/** The times in which the alarm `name` was active: from each logged start to the next logged end, or until now. */
+function periods(facts: DiagnosisFacts, name: string, isActive: boolean): Omit<Suspect, 'evidence'>[] {
   const raised = [
     ...facts.signs('alarm').filter((sign) => sign.name === name),
     ...(name === 'NOSPACE' ? facts.signs('no-space') : []),
@@ -41,6 +47,7 @@ function periods(facts: Facts, name: string, isActive: boolean): Omit<Suspect, '
     span,
     hosts: [],
     certainty: 'certain',
+    // Each subject becomes a separate finding.
     subject: name,
     message: `the alarm ${name} ${span.items.includes(facts.now) ? 'rejects' : 'rejected'} all writes`,
   }))

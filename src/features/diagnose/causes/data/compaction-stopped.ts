@@ -2,17 +2,21 @@ import { suggest } from '#base/suggest.ts'
 import { notableBytes } from '#etcd/quota.ts'
 import { historyGrows } from '#features/status/api.ts'
 import type { Cause } from '../../cause.ts'
-import type { Facts } from '../../facts.ts'
+import type { DiagnosisFacts } from '../../facts.ts'
 import { writerText } from '../../load.ts'
 import { ratio } from '../../numbers.ts'
-import { spaceText } from '../../signs/space.ts'
+import { diskSpaceText } from '../../signs/space.ts'
 import { amountOf, numberText } from '../../wording.ts'
 
+/**
+ * Finds old revisions that pile up, because nothing compacts them, or because that happens too late. This can raise the
+ * alarm NOSPACE (`fillsQuota`), but explains no slow request and no election (`isLatent`).
+ */
 export const compactionStopped: Cause = {
   finding: 'compaction-stopped',
   isLatent: true,
   fillsQuota: true,
-  victimOf: ['write-flood'],
+  explainedBy: ['write-flood'],
   find(facts) {
     const figures = facts.newest?.after?.figures
     if (figures === undefined) return []
@@ -20,7 +24,7 @@ export const compactionStopped: Cause = {
     const history = { revisions: revision - compacted, keys, compactedAtMs: 1000 * compactedAtS }
     // A restart loses the time of the last compaction, and kube-apiserver compacts only every 5 minutes.
     const isYoung = facts.now.toMs - 1000 * figures.startedAtS < 900_000
-    // Any client of a new cluster may still compact, and a small history can wait for that.
+    // In a new cluster, a client may yet begin to compact. While the database is small, there is time to wait for that.
     const isSmall = inUseBytes < notableBytes(quotaBytes) / 4
     const mayCompact = facts.recording.compactsItself || (isYoung && (compacted > 0 || isKubernetes(facts) || isSmall))
     const hasStopped =
@@ -28,11 +32,13 @@ export const compactionStopped: Cause = {
     const fillsQuota = history.revisions > 2 * keys && ratio(inUseBytes, quotaBytes) >= 0.5
     if (!hasStopped && !fillsQuota) return []
     const { wal, isOutOfSpace } = facts.recording
+    // Name the largest writer in the WAL. With the alarm NOSPACE nothing is written any more, so use the earlier
+    // writes.
     const [top] = (isOutOfSpace ? wal?.earlier : wal?.now) ?? []
     const evidence = [
       `etcd keeps ${numberText(history.revisions)} revisions for ${amountOf(keys, 'key')}`,
       compacted > 0 ? `the last compaction reached revision ${compacted} of ${revision}` : 'it was never compacted',
-      spaceText(facts, figures),
+      diskSpaceText(facts, figures),
       top && `lately, ${writerText(top, 'has written most')}`,
     ]
     const message = `old revisions pile up, because they are ${hasStopped ? 'not compacted' : 'compacted too late'}`
@@ -44,6 +50,6 @@ export const compactionStopped: Cause = {
   ],
 }
 
-function isKubernetes({ recording: { wal } }: Facts): boolean {
+function isKubernetes({ recording: { wal } }: DiagnosisFacts): boolean {
   return wal?.now.some(({ prefix }) => prefix.startsWith('/registry/')) === true
 }

@@ -8,8 +8,9 @@ export const defragmentation: Cause = {
   find: (facts) =>
     facts.hosts.flatMap(({ name, completeFromMs }) => {
       const signs = facts.withEarlier('defrag-begin', 'defrag-end', 'start', 'exit').filter(({ host }) => host === name)
-      return signs.flatMap(({ kind, atMs }, at): Suspect[] => {
-        const end = signs[at + 1]
+      return signs.flatMap(({ kind, atMs }, index): Suspect[] => {
+        const end = signs[index + 1]
+        // A begin without an end proves nothing if the log after it is incomplete.
         if (kind !== 'defrag-begin' || (end === undefined && completeFromMs > Math.max(atMs, facts.recording.sinceMs)))
           return []
         const span = { fromMs: atMs, toMs: end?.atMs ?? facts.recording.untilMs }

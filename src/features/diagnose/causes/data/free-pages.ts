@@ -1,7 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import { notableBytes } from '#etcd/quota.ts'
 import type { Cause } from '../../cause.ts'
-import { spaceText } from '../../signs/space.ts'
+import { diskSpaceText } from '../../signs/space.ts'
 
 export const freePages: Cause = {
   finding: 'free-pages',
@@ -18,7 +18,7 @@ export const freePages: Cause = {
     })
     if (bloated.length === 0) return []
     const hosts = bloated.map(({ name }) => name)
-    const evidence = bloated.map(({ name, figures }) => `on ${name}, ${spaceText(facts, figures)}`)
+    const evidence = bloated.map(({ name, figures }) => `on ${name}, ${diskSpaceText(facts, figures)}`)
     const message = 'the database file is mostly free pages, which count for the quota'
     return [{ span: facts.now, hosts, certainty: 'certain', message, evidence }]
   },

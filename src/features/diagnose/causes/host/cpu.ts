@@ -1,17 +1,21 @@
 import type { Cause, Suspect } from '../../cause.ts'
-import type { Facts } from '../../facts.ts'
+import type { DiagnosisFacts } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
-import type { HostRecord, Sample } from '../../recording.ts'
-import { hintsFromCounter } from '../../signs/leftovers.ts'
+import type { HostRecord, RecordedSample } from '../../recording.ts'
+import { hintsFromCounter } from '../../signs/counter-hints.ts'
 import { during } from '../../spans.ts'
 import { listText, msText, percent } from '../../wording.ts'
 
+/**
+ * Finds members that get too little processor time: in the sample (the measurement at `facts.now`), or by the counters
+ * since their start.
+ */
 export const cpuStarved: Cause = {
   finding: 'cpu-starved',
-  victimOf: ['login-storm', 'huge-reads', 'read-flood'],
+  explainedBy: ['login-storm', 'huge-reads', 'read-flood'],
   find: (facts) => [
-    ...facts.hosts.flatMap((host) => present(facts, host)),
-    ...crowded(facts),
+    ...facts.hosts.flatMap((host) => starvedDuringSample(facts, host)),
+    ...overloadedHosts(facts),
     ...hintsFromCounter(
       facts,
       ({ sample }) => sample?.etcd?.sinceStart.throttledMs,
@@ -22,27 +26,32 @@ export const cpuStarved: Cause = {
   next: () => ['remove the CPU quota, move other programs away, or give the host more cores of its own'],
 }
 
-function present(facts: Facts, { name, sample }: HostRecord): Suspect[] {
+function starvedDuringSample(facts: DiagnosisFacts, { name, sample }: HostRecord): Suspect[] {
   if (sample?.etcd === undefined) return []
   const { seconds, cores, stolenShare, etcd } = sample
   const [program] = ranked(sample.programs, ({ cpuMs }) => cpuMs)
-  const taken = (program?.cpuMs ?? 0) / 1000 / seconds
+  const programCores = (program?.cpuMs ?? 0) / 1000 / seconds
   const isCapped = etcd.throttledShare >= 0.25
-  const hasRival = waitsLong(sample) && taken >= cores / 4
+  const hasRival = waitsLong(sample) && programCores >= cores / 4
+  // The hypervisor takes at least 20 percentage points more from this host than from some other.
   const isStolen = facts.hosts.some((other) => stolenShare >= 0.2 + (other.sample?.stolenShare ?? 1))
   if (!isCapped && !hasRival && !isStolen) return []
-  if (!facts.hurts(facts.now, name) && etcd.throttledShare < 0.75 && etcd.waitMs < 1000 * seconds) return []
+  // If clients have noticed no trouble, report only extreme throttling or waiting.
+  if (!facts.clientsSuffer(facts.now, name) && etcd.throttledShare < 0.75 && etcd.waitMs < 1000 * seconds) return []
   const evidence = [
     isCapped && `a CPU quota stopped it in ${percent(etcd.throttledShare)} of the periods`,
     waitText(name, sample),
-    program !== undefined && program.cpuMs > etcd.runMs && `${program.name} uses ${percent(taken)} of a core`,
+    program !== undefined && program.cpuMs > etcd.runMs && `${program.name} uses ${percent(programCores)} of a core`,
   ]
   const message = `etcd on ${name} gets too little processor time`
   return [{ span: facts.now, hosts: [name], certainty: isCapped ? 'certain' : 'likely', message, evidence }]
 }
 
-/** No program and no host stands out, as with many small programs, or with guests of one busy machine. */
-function crowded(facts: Facts): Suspect[] {
+/**
+ * Finds overloaded processors where no single program or host stands out, as with many small programs, or with virtual
+ * machines on one busy hypervisor.
+ */
+function overloadedHosts(facts: DiagnosisFacts): Suspect[] {
   const waiting = facts.hosts.flatMap(({ name, sample }) => (sample && waitsLong(sample) ? [{ name, sample }] : []))
   if (waiting.length === 0) return []
   const hosts = waiting.map(({ name }) => name)
@@ -55,19 +64,20 @@ function crowded(facts: Facts): Suspect[] {
   }))
 }
 
-function waitsLong({ etcd, seconds, stolenShare }: Sample): boolean {
+/** Whether the hypervisor takes a fifth of the time, or etcd waits a fifth of the time and twice as long as it runs. */
+function waitsLong({ etcd, seconds, stolenShare }: RecordedSample): boolean {
   return stolenShare >= 0.2 || (etcd !== undefined && etcd.waitMs > Math.max(2 * etcd.runMs, 200 * seconds))
 }
 
-function waitText(name: string, { etcd, busyShare, stolenShare }: Sample): string {
+function waitText(name: string, { etcd, busyShare, stolenShare }: RecordedSample): string {
   const times = `ran for ${msText(etcd?.runMs ?? 0)} and waited ${msText(etcd?.waitMs ?? 0)}`
   const stolen = stolenShare >= 0.05 ? `; the hypervisor took ${percent(stolenShare)}` : ''
   return `etcd's threads on ${name} ${times} for the processors, which were ${percent(busyShare)} busy${stolen}`
 }
 
 function hint(what: string) {
-  return (host: string, ownMs: number, othersMs: number) => ({
+  return (host: string, hostMs: number, othersMs: number) => ({
     message: `etcd on ${host} got too little processor time`,
-    evidence: [`since its start, ${what} for ${msText(ownMs)}; for the others, that is ${msText(othersMs)}`],
+    evidence: [`since its start, ${what} for ${msText(hostMs)}; for the others, that is ${msText(othersMs)}`],
   })
 }

@@ -1,6 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import { countOf } from '../../facts.ts'
+import { signCount } from '../../facts.ts'
 import { descriptorsOf } from '../../signs/descriptors.ts'
 import { bursts, during } from '../../spans.ts'
 import { untilBack } from '../../symptoms/downtimes.ts'
@@ -9,7 +9,7 @@ import { amountOf, numberText } from '../../wording.ts'
 export const fileLimit: Cause = {
   finding: 'file-limit',
   isGrave: true,
-  victimOf: ['connections', 'watchers'],
+  explainedBy: ['connections', 'watchers'],
   find: (facts) =>
     facts.hosts.flatMap((host) => {
       const { name } = host
@@ -18,7 +18,7 @@ export const fileLimit: Cause = {
       return bursts([...logged, ...(isShort ? [facts.now] : [])]).map((burst): Suspect => {
         const hasCrashed = during(facts.on(name, 'exit'), burst, 1000).length > 0
         const isNow = burst.items.includes(facts.now)
-        const times = countOf(during(logged, burst))
+        const times = signCount(during(logged, burst))
         const evidence = [
           limit > 0 && `its limit is ${numberText(limit)} now, and it has ${numberText(used)} open`,
           limit > 0 && ofClients !== undefined && `clients have ${amountOf(ofClients, 'connection')} to it now`,

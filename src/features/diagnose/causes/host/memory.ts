@@ -3,15 +3,16 @@ import type { Cause, Suspect } from '../../cause.ts'
 import { ranked } from '../../numbers.ts'
 import { numberText } from '../../wording.ts'
 
+/** Finds members that lack memory, and read pages back from the disk during the measurement (`facts.now`). */
 export const memoryPressure: Cause = {
   finding: 'memory-pressure',
   find: (facts) =>
     facts.hosts.flatMap(({ name, sample, after }): Suspect[] => {
       if (sample?.etcd === undefined) return []
       const { majorFaults, memoryLimitHits, memoryLimitBytes, swapBytes } = sample.etcd
-      // A member that has just started also reads its pages from the disk.
+      // Page faults alone prove nothing: a member that has just started also reads its pages from the disk.
       const isShort = memoryLimitHits > 0 || swapBytes > 0 || sample.availableBytes < sample.memoryBytes / 10
-      if (!isShort || majorFaults / sample.seconds < (facts.hurts(facts.now, name) ? 5 : 20)) return []
+      if (!isShort || majorFaults / sample.seconds < (facts.clientsSuffer(facts.now, name) ? 5 : 20)) return []
       const [program] = ranked(sample.programs, ({ memoryBytes }) => memoryBytes)
       const evidence = [
         `it had to read ${numberText(majorFaults / sample.seconds)} pages a second back from the disk`,

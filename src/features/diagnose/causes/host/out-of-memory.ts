@@ -9,7 +9,7 @@ export const outOfMemory: Cause = {
   find: (facts) =>
     facts.hosts.flatMap(({ name, sample }) => {
       const exits = [...facts.on(name, 'exit', 'start'), ...facts.about(name, 'peer-lost')]
-      // The kernel's line may be about another etcd, as in a container.
+      // The kernel may have killed another etcd, as in a container. Count its line only if this member ended then.
       const kills = facts
         .on(name, 'oom-kill')
         .filter((sign) => sign.name === undefined || (sign.name === 'etcd' && during(exits, sign, 30_000).length > 0))

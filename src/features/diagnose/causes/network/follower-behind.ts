@@ -1,16 +1,20 @@
 import { bytesText } from '#ui/units.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import { countOf, rate, type Facts } from '../../facts.ts'
+import { signCount, rate, type DiagnosisFacts } from '../../facts.ts'
 import { ranked } from '../../numbers.ts'
 import type { HostRecord, Metrics } from '../../recording.ts'
 import { linksIn } from '../../signs/links.ts'
 import { bursts, during } from '../../spans.ts'
 import { amountOf, numberText } from '../../wording.ts'
 
+/**
+ * Finds followers that stay behind the newest member during the sample (the measurement at `facts.now`), or that have
+ * needed several snapshots.
+ */
 export const followerBehind: Cause = {
   finding: 'follower-behind',
   // oxfmt-ignore
-  victimOf: [
+  explainedBy: [
     'disk-slow', 'disk-neighbour', 'disk-stall', 'cpu-starved', 'memory-pressure', 'packet-loss', 'host-paused',
     'defragmentation', 'member-down', 'member-crashed', 'file-limit', 'peer-rejected', 'other-cluster',
     'peer-port-blocked',
@@ -21,22 +25,26 @@ export const followerBehind: Cause = {
   ],
 }
 
-function lagging(facts: Facts, host: HostRecord): Suspect[] {
+function lagging(facts: DiagnosisFacts, host: HostRecord): Suspect[] {
   const { newest } = facts
   const perS = rate(newest, 'committed')
-  // The members are not read at the same instant.
-  const lag = (own: Metrics | undefined, ahead: Metrics | undefined): number =>
-    own && ahead ? ahead.figures.committed - own.figures.committed + (perS * (own.atMs - ahead.atMs)) / 1000 : 0
-  const [first, last] = [lag(host.before, newest?.before), lag(host.after, newest?.after)]
-  if (last < Math.max(20, 3 * perS) || last < 0.8 * first) return []
+  // The members are not read at the same instant, so correct the lag by the writes between the readings.
+  const lag = (follower: Metrics | undefined, ahead: Metrics | undefined): number =>
+    follower && ahead
+      ? ahead.figures.committed - follower.figures.committed + (perS * (follower.atMs - ahead.atMs)) / 1000
+      : 0
+  const lagAtStart = lag(host.before, newest?.before)
+  const lagAtEnd = lag(host.after, newest?.after)
+  // Ignore a lag of less than three seconds of writes, and one that has shrunk by a fifth during the sample.
+  if (lagAtEnd < Math.max(20, 3 * perS) || lagAtEnd < 0.8 * lagAtStart) return []
   const [link] = ranked(
     linksIn(facts).filter(({ peer }) => peer === host.name),
     ({ queuedBytes }) => queuedBytes,
   )
-  // A member that gets nothing at all is cut off.
+  // A member that receives nothing at all is not lagging but disconnected, which `network-cut` reports.
   if (host.member === 'no-leader' && rate(host, 'committed') === 0 && (link?.sentBytes ?? 0) < 20_000) return []
   const evidence = [
-    `it lacked ${amountOf(Math.max(0, first), 'entry', 'entries')} at the start of the sample, and ${numberText(last)} at its end`,
+    `it lacked ${amountOf(Math.max(0, lagAtStart), 'entry', 'entries')} at the start of the sample, and ${numberText(lagAtEnd)} at its end`,
     link &&
       link.queuedBytes > 0 &&
       `${link.host} delivered ${bytesText(link.sentBytes)} to it meanwhile, and has ${bytesText(link.queuedBytes)} queued`,
@@ -47,8 +55,8 @@ function lagging(facts: Facts, host: HostRecord): Suspect[] {
   return [{ span: facts.now, hosts: [host.name], certainty: 'certain', message, evidence }]
 }
 
-/** One snapshot is normal for a member that is new or was away. */
-function snapshots(facts: Facts, { name }: HostRecord): Suspect[] {
+/** Finds members that needed several snapshots from the leader. One is normal for a member that is new or was down. */
+function snapshots(facts: DiagnosisFacts, { name }: HostRecord): Suspect[] {
   const sent = bursts(facts.about(name, 'snapshot-sent'), 600_000)
   const starts = facts.on(name, 'start')
   return sent
@@ -58,6 +66,6 @@ function snapshots(facts: Facts, { name }: HostRecord): Suspect[] {
       hosts: [name],
       certainty: 'likely',
       message: `${name} did not catch up with the leader`,
-      evidence: [`the leader began ${countOf(span.items)} times to send it the whole database`],
+      evidence: [`the leader began ${signCount(span.items)} times to send it the whole database`],
     }))
 }

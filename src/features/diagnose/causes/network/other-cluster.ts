@@ -1,6 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import type { Cause, Suspect } from '../../cause.ts'
-import { hostsOf } from '../../facts.ts'
+import { hostsOfSigns } from '../../facts.ts'
 import { commonEnds } from '../../signs/links.ts'
 import { rejectedBursts } from '../../signs/rejections.ts'
 import { warningLines } from '../../symptoms/warnings.ts'
@@ -11,7 +11,7 @@ export const otherCluster: Cause = {
   find: (facts) =>
     rejectedBursts(facts, facts.signs('other-cluster')).map((span): Suspect => {
       const links = span.items.flatMap(({ host, peer }) => (peer === undefined ? [] : [{ host, peer }]))
-      const hosts = links.length > 0 ? commonEnds(links) : hostsOf(span.items)
+      const hosts = links.length > 0 ? commonEnds(links) : hostsOfSigns(span.items)
       const message = `${listText(hosts)} and ${links.length > 0 ? 'other members' : 'a peer'} belong to different clusters`
       return { span, hosts, certainty: 'certain', message, evidence: warningLines(span.items) }
     }),

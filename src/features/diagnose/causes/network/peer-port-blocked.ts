@@ -1,10 +1,10 @@
 import type { Cause, Suspect } from '../../cause.ts'
 
-/** The logs alone make one cut link look like a paused host, or like packet loss. */
+/** Uses a connection test, because in the logs one broken link looks like a paused host, or like packet loss. */
 export const peerPortBlocked: Cause = {
   finding: 'peer-port-blocked',
-  // A member may end between the sample and the test of its port.
-  victimOf: ['file-limit', 'member-crashed', 'member-stopped'],
+  // The member may have exited between the sample and the test of its port.
+  explainedBy: ['file-limit', 'member-crashed', 'member-stopped'],
   find: ({ hosts, now }) =>
     hosts.flatMap(({ name, blockedPeers = [] }) =>
       blockedPeers.map((peer): Suspect => ({

@@ -1,11 +1,14 @@
 import type { Cause, Suspect } from '../../cause.ts'
 import { listText } from '../../wording.ts'
 
-/** etcd sees nothing of the clients that never reach it. A firewall may keep out only the other members, on purpose. */
+/**
+ * Uses a connection test, because etcd cannot log clients that never reach it. The finding is not certain: a firewall
+ * may block only the other members, on purpose.
+ */
 export const portBlocked: Cause = {
   finding: 'port-blocked',
   isLatent: true,
-  victimOf: ['network-cut', 'peer-port-blocked', 'host-paused', 'file-limit'],
+  explainedBy: ['network-cut', 'peer-port-blocked', 'host-paused', 'file-limit'],
   find: ({ hosts, now }) =>
     hosts.flatMap(({ name }): Suspect[] => {
       const failed = hosts.filter(({ blockedPorts }) => blockedPorts?.includes(name)).map((host) => host.name)

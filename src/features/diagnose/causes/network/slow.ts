@@ -5,11 +5,11 @@ import { listText, msText } from '../../wording.ts'
 
 export const networkSlow: Cause = {
   finding: 'network-slow',
-  victimOf: ['packet-loss', 'follower-behind', 'write-flood', 'cpu-starved', 'member-down'],
+  explainedBy: ['packet-loss', 'follower-behind', 'write-flood', 'cpu-starved', 'member-down'],
   find(facts) {
     // Delayed acknowledgements alone can add 40 ms.
     const { bad, hosts } = judgedLinks(facts, ({ roundTripMs }) => roundTripMs >= 80)
-    if (bad.length === 0 || !facts.hurts(facts.now)) return []
+    if (bad.length === 0 || !facts.clientsSuffer(facts.now)) return []
     const evidence = bad.map(
       ({ host, peer, roundTripMs }) => `a round trip from ${host} to ${peer} takes ${msText(roundTripMs)}`,
     )

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { expect, test } from 'vitest'
@@ -19,7 +19,7 @@ test('git add takes certificates and rules, but no private key', async () => {
   await certs('issue', 'app', '--out', path('app'))
   await certs('issue', 'job', '--out', path('app'))
   await certs('export', 'app', '--format', 'secret', '--out', path('k8s/app[1].yaml'))
-  await run('monitoring', '--out', path('monitoring'))
+  await run('monitoring', '--out', path('monitoring'), '--yes')
   // The directory of an earlier release.
   mkdirSync(path('old'))
   writeFileSync(path('old/ca.crt'), readFileSync(path('app/ca.crt')))
@@ -30,13 +30,25 @@ test('git add takes certificates and rules, but no private key', async () => {
   expect(added.filter((file) => /\.(key|yaml)$/.test(file))).toEqual([])
 })
 
-test("the user's own directory and .gitignore stay as they are, with a warning", async () => {
+test("the user's .gitignore keeps its lines, and gets none for a key that it covers", async () => {
   const { certs, path, folder } = await repository()
-  writeFileSync(path('.gitignore'), 'node_modules\n')
-  expect((await certs('issue', 'app', '--out', folder)).stderr).toContain('make sure that .gitignore covers it')
-  expect(readFileSync(path('.gitignore'), 'utf8')).toBe('node_modules\n')
+  writeFileSync(path('.gitignore'), 'node_modules')
+  await certs('issue', 'app', '--out', folder)
+  expect(readFileSync(path('.gitignore'), 'utf8').split('\n')).toEqual(
+    expect.arrayContaining(['node_modules', '/app.key']),
+  )
   writeFileSync(path('.gitignore'), '*.key\n')
-  expect((await certs('issue', 'app', '--out', folder)).stderr).not.toContain('.gitignore')
+  await certs('issue', 'app', '--out', folder)
+  expect(readFileSync(path('.gitignore'), 'utf8')).not.toContain('app.key')
+})
+
+test('no certificate is issued if Git tracks the place of its key', async () => {
+  const { certs, git, path, folder } = await repository()
+  writeFileSync(path('app.key'), 'old')
+  git('add', 'app.key')
+  const before = readdirSync(path('pki/prod'))
+  expect((await certs('issue', 'app', '--out', folder, '--yes')).code).toBe(3)
+  expect([readFileSync(path('app.key'), 'utf8'), readdirSync(path('pki/prod'))]).toEqual(['old', before])
 })
 
 test('a password that encrypts nothing is refused', async () => {

@@ -40,9 +40,12 @@ const opened = async () => openPki(join(at.folder, 'pki'), 'prod')
 
 describe('before the first up', () => {
   test.each([
-    ['certificate and key', ['--cert', ca.cert, '--key', ca.key]],
-    ['an encrypted key', ['--cert', ca.cert, '--key', path('encrypted.key'), '--passphrase-file', path('pass')]],
-    ['PKCS#12', ['--p12', path('ca.p12'), '--passphrase-file', path('pass')]],
+    ['certificate and key', ['--ca-cert', ca.cert, '--ca-key', ca.key]],
+    [
+      'an encrypted key',
+      ['--ca-cert', ca.cert, '--ca-key', path('encrypted.key'), '--passphrase', `file:${path('pass')}`],
+    ],
+    ['PKCS#12', ['--p12', path('ca.p12'), '--passphrase', `file:${path('pass')}`]],
   ])('%s: the imported CA becomes the CA of the cluster', async (_, options) => {
     const told = await at.certs('import-ca', ...options)
     expect(told).toMatchObject({ code: 0, stdout: '' })
@@ -57,7 +60,7 @@ describe('before the first up', () => {
   test('the key is encrypted with the passphrase of the inventory', async () => {
     writeFileSync(path('ours'), 'another one')
     at = site({ pki: { passphrase: { file: path('ours') } } })
-    expect((await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key)).code).toBe(0)
+    expect((await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key)).code).toBe(0)
     expect(readFileSync(join(at.folder, 'pki/prod/1/ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED')
     expect((await at.certs('issue', 'app', '--out', join(at.folder, 'app'))).code).toBe(0)
     writeFileSync(path('ours'), 'mistaken')
@@ -69,23 +72,23 @@ describe('before the first up', () => {
 
 test('if the cluster already has a CA, the imported one waits for a rotation; a second import changes nothing', async () => {
   await madePki(at)
-  const told = await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key)
+  const told = await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key)
   expect(told).toMatchObject({ code: 0, stderr: expect.stringContaining('rotate-certs --ca --to imported') })
   const store = await opened()
   expect([store?.generation, store?.trusted, store?.importedTarget]).toEqual([1, [1], 2])
-  await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key)
+  await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key)
   expect((await opened())?.revision).toBe(store?.revision)
 })
 
 test('an import of the current CA changes nothing', async () => {
-  await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key)
-  const again = await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key)
+  await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key)
+  const again = await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key)
   expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining('the cluster already uses the CA') })
 })
 
 test('a CA that only some releases of etcd accept is refused, unless the cluster has it already', async () => {
   const strict = opensslCa(...caExtensions, '-addext', 'inhibitAnyPolicy=critical,0', '-subj', '/CN=strict')
-  const args = ['--cert', strict.cert, '--key', strict.key]
+  const args = ['--ca-cert', strict.cert, '--ca-key', strict.key]
   const refused = {
     code: 2,
     stderr: expect.stringContaining('some releases of etcd reject: inhibitAnyPolicy') as string,
@@ -101,21 +104,25 @@ describe('refuses, and creates nothing', () => {
   writeFileSync(path('wrong'), `not ${passphrase}`)
   test.each([
     ['no file', [], 'name one CA'],
-    ['a certificate without a key', ['--cert', ca.cert], 'name one CA'],
-    ['two CAs', ['--cert', ca.cert, '--key', ca.key, '--p12', path('ca.p12')], 'name one CA'],
-    ['a file that is too large', ['--cert', path('large'), '--key', ca.key], 'has 300 MiB'],
-    ['a missing file', ['--cert', path('none'), '--key', ca.key], 'cannot be read'],
-    ['a key instead of a certificate', ['--cert', ca.key, '--key', ca.key], 'no certificate in PEM or DER'],
-    ['the key of another CA', ['--cert', ca.cert, '--key', other.key], 'key does not belong'],
+    ['a certificate without a key', ['--ca-cert', ca.cert], 'name one CA'],
+    ['two CAs', ['--ca-cert', ca.cert, '--ca-key', ca.key, '--p12', path('ca.p12')], 'name one CA'],
+    ['a file that is too large', ['--ca-cert', path('large'), '--ca-key', ca.key], 'has 300 MiB'],
+    ['a missing file', ['--ca-cert', path('none'), '--ca-key', ca.key], 'cannot be read'],
+    ['a key instead of a certificate', ['--ca-cert', ca.key, '--ca-key', ca.key], 'no certificate in PEM or DER'],
+    ['the key of another CA', ['--ca-cert', ca.cert, '--ca-key', other.key], 'key does not belong'],
     [
       'the wrong passphrase',
-      ['--cert', ca.cert, '--key', path('encrypted.key'), '--passphrase-file', path('wrong')],
+      ['--ca-cert', ca.cert, '--ca-key', path('encrypted.key'), '--passphrase', `file:${path('wrong')}`],
       'wrong passphrase',
     ],
-    ['a PKCS#12 file without a CA', ['--p12', ca.cert, '--passphrase-file', path('pass')], 'is not a PKCS#12 file'],
+    [
+      'a PKCS#12 file without a CA',
+      ['--p12', ca.cert, '--passphrase', `file:${path('pass')}`],
+      'is not a PKCS#12 file',
+    ],
     [
       'a certificate instead of a revocation list',
-      ['--cert', ca.cert, '--key', ca.key, '--crl', ca.cert],
+      ['--ca-cert', ca.cert, '--ca-key', ca.key, '--crl', ca.cert],
       'not a revocation list',
     ],
   ])('%s', async (_, options, message) => {
@@ -124,7 +131,7 @@ describe('refuses, and creates nothing', () => {
   })
 
   test('an encrypted key without a passphrase and a terminal', async () => {
-    const told = await at.certs('import-ca', '--cert', ca.cert, '--key', path('encrypted.key'))
+    const told = await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', path('encrypted.key'))
     expect(told).toMatchObject({ code: 3, stderr: expect.stringContaining('--passphrase file:') })
   })
 
@@ -133,7 +140,7 @@ describe('refuses, and creates nothing', () => {
     writeFileSync(path('own.cnf'), `[ca]\ndefault_ca=own\n[own]\ndatabase=${path('index.txt')}\ndefault_md=sha256\n`)
     const list = ['-config', path('own.cnf'), '-cert', other.cert, '-keyfile', other.key, '-crldays', '30']
     openssl('ca', '-gencrl', ...list, '-out', path('other.crl'))
-    const told = await at.certs('import-ca', '--cert', ca.cert, '--key', ca.key, '--crl', path('other.crl'))
+    const told = await at.certs('import-ca', '--ca-cert', ca.cert, '--ca-key', ca.key, '--crl', path('other.crl'))
     expect(told).toMatchObject({ code: 2, stderr: expect.stringContaining('revocation list of another CA') })
     expect(await opened()).toBeUndefined()
   })
@@ -141,7 +148,7 @@ describe('refuses, and creates nothing', () => {
 
 describe('a renewed CA: a new certificate for the same name and key', () => {
   const renewed = opensslCa(...caExtensions, '-key', ca.key, '-days', '4000')
-  const args = (cert: string) => ['--cert', cert, '--key', ca.key]
+  const args = (cert: string) => ['--ca-cert', cert, '--ca-key', ca.key]
 
   test('replaces the old certificate, and all issued certificates stay valid', async () => {
     await at.certs('import-ca', ...args(ca.cert))
@@ -175,7 +182,7 @@ describe('a renewed CA: a new certificate for the same name and key', () => {
   test('with another key it is refused, as both have the same name', async () => {
     await at.certs('import-ca', ...args(ca.cert))
     const other = opensslCa(...caExtensions)
-    const refused = await at.certs('import-ca', '--cert', other.cert, '--key', other.key)
+    const refused = await at.certs('import-ca', '--ca-cert', other.cert, '--ca-key', other.key)
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('another CA with the subject') })
   })
 })
@@ -184,7 +191,7 @@ describe('a CA with a negative serial number, which only an older etcd reads', (
   const name = nameOf(text(0x13, 'Old'))
   const old = craftCa({ name, serial: 'f9', notAfter: text(0x17, '490101000000Z') })
   const imported = ({ certificate, key }: Crafted) =>
-    at.certs('import-ca', '--cert', temporaryFile(certificate.pem), '--key', temporaryFile(keyPem(key).reveal()))
+    at.certs('import-ca', '--ca-cert', temporaryFile(certificate.pem), '--ca-key', temporaryFile(keyPem(key).reveal()))
   const inUse = async (): Promise<void> => {
     const ofOld = { ca: { certificate: old.certificate, key: keyPem(old.key) }, revoked: [] }
     const store = await createPkiFrom(join(at.folder, 'pki'), 'prod', ofOld, {

@@ -11,6 +11,7 @@ import { removeFiles, archiveData, disableMember } from '#features/cluster/down/
 import type { Script } from '#host/host.ts'
 import type { Cluster, Paths } from '#inventory/model.ts'
 import type { ObservedFile, ReachedHost } from '#observe/state.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 import { cluster, host, stopped } from '../../../../unit/observe/samples.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../../unit/steps/local-script.ts'
 
@@ -141,7 +142,11 @@ test('removeFiles keeps binaries of another cluster, and needs no change for the
   const desired: DesiredState = { cluster: placed, formation: { kind: 'bootstrap', token: '' }, members: new Map() }
   const sums = (owner: string): [string, ObservedFile] => [
     at.binarySums,
-    { ...observedFolder, type: 'file', text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd 3.6.18\n` },
+    {
+      ...observedFolder,
+      type: 'file',
+      text: `# Managed by etcd-deploy for cluster ${owner}; x\n# etcd ${usualRelease}\n`,
+    },
   ]
   const removal = (...files: [string, ObservedFile][]) =>
     removeFiles.next(desired, {

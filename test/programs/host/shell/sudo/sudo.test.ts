@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process'
 import { describe, expect, it } from 'vitest'
 
 import { Secret } from '#base/secret.ts'
-import type { Outcome, Turn } from '#host/auth/first-tries.ts'
+import type { PasswordOutcome, Turn } from '#host/auth/first-tries.ts'
 import { passwordPrompt, readyLine } from '#host/shell/command.ts'
 import type { Ending, Process } from '#host/shell/process.ts'
 import { startup } from '#host/shell/startup.ts'
-import { sudoRefusal, withRules } from '#host/shell/sudo/refusal.ts'
-import { passSudo } from '#host/shell/sudo/sudo.ts'
+import { sudoRefusal, explainedBySudoRules } from '#host/shell/sudo/refusal.ts'
+import { answerSudoPrompt } from '#host/shell/sudo/sudo.ts'
 
 const attempt = { host: 'node1', target: 'ops@10.0.0.1:22', what: 'read the host' }
 const token = 'abc'
@@ -35,7 +35,7 @@ function pass(script: string, turn = async (): Promise<Turn> => ({ kind: 'try', 
   const escalation = { kind: 'sudo-password', password: new Secret('sesame'), turn } as const
   const whileWaiting = <T>(wait: () => Promise<T>): Promise<T> => wait()
   const limit = { signal: new AbortController().signal, startup: startup(), whileWaiting }
-  return passSudo(fakeSudo(script), escalation, token, attempt, limit)
+  return answerSudoPrompt(fakeSudo(script), escalation, token, attempt, limit)
 }
 
 it.each([
@@ -84,17 +84,17 @@ it('the list of rules shows that sudo asks for a password because it allows no s
   const error = sudoRefusal(attempt, { kind: 'exit', code: 1 }, 'sudo: a password is required')
   const rules =
     'Defaults\n\nUser ops may run the following commands on node1:\n    (ALL) NOPASSWD: /usr/bin/systemctl\n'
-  expect(withRules(error, 'ops', rules)).toMatchObject({
+  expect(explainedBySudoRules(error, 'ops', rules)).toMatchObject({
     host: 'node1',
     message: 'sudoers does not let ops run a shell as root, but only single commands',
     answered: '(ALL) NOPASSWD: /usr/bin/systemctl',
     next: ['add this as the last line with visudo on the host: ops ALL=(ALL) NOPASSWD: ALL'],
   })
-  expect(withRules(error, 'ops', '')).toBe(error)
+  expect(explainedBySudoRules(error, 'ops', '')).toBe(error)
 })
 
 describe('a sudo password that hosts share', () => {
-  it.each<[string, string, Outcome]>([
+  it.each<[string, string, PasswordOutcome]>([
     ['an accepted password', 'printf %s "$p" >&2; read -r x; echo "$r"; sleep 30', 'right'],
     [
       'a password that sudo asks for again',
@@ -107,7 +107,7 @@ describe('a sudo password that hosts share', () => {
       'wrong',
     ],
   ])('%s: the result is passed to the other hosts', async (_, script, outcome) => {
-    const outcomes: Outcome[] = []
+    const outcomes: PasswordOutcome[] = []
     await pass(script, async () => ({ kind: 'try', end: (how) => outcomes.push(how) })).catch(() => {})
     expect(outcomes).toEqual([outcome])
   })
@@ -121,7 +121,7 @@ describe('a sudo password that hosts share', () => {
   })
 
   it('is not sent if the command ended while it waited for its turn', async () => {
-    const outcomes: Outcome[] = []
+    const outcomes: PasswordOutcome[] = []
     const { promise, resolve } = Promise.withResolvers<Turn>()
     await expect(pass('printf %s "$p" >&2; sleep 0.1; exit 1', () => promise)).rejects.toThrow(
       'sudo did not start our shell',

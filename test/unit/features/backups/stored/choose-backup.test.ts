@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 
 import { keepProblems } from '#features/backups/stored/backup-space.ts'
 import type { BackupJson } from '#features/past/backups/backup-model.ts'
-import { backupRemarks, newestFirst, newestGood } from '#features/past/backups/choose-backup.ts'
+import { backupRemarks, newestBackupsFirst, newestGood } from '#features/past/backups/choose-backup.ts'
 import { parseBackups } from '#features/past/backups/parse-backups.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
 import { cluster } from '../../../observe/samples.ts'
@@ -29,7 +29,7 @@ test.each<[string, BackupJson[], string, RegExp]>([
   ['the one after the loss of all keys', [on(10, 5, { keys: 3 }), on(11, 6, { keys: 0 })], 'day11', /from 3 to 0/],
   ['the one long after a drop', [on(10, 5), on(11, 6, { keys: 20 }), on(26, 7, { keys: 20 })], 'day26', /^$/],
 ])('chooses %s', (_, backups, name, remarks) => {
-  const all = newestFirst(backups)
+  const all = newestBackupsFirst(backups)
   const chosen = newestGood(all)!
   expect(chosen.name).toBe(name)
   const messages = backupRemarks(chosen, all).map(({ error }) => error.message)

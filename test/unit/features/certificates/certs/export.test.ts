@@ -29,12 +29,12 @@ test('pem: exports the files of the newest certificate, and issues no new one', 
 test('p12: encrypts the file with the given password, and only its owner can read it', async () => {
   const [file, password] = [join(at.folder, 'b.p12'), join(at.folder, 'password')]
   writeFileSync(password, 'correct horse\n')
-  const told = await at.certs('export', 'Back_up', '--format', 'p12', '--out', file, '--password-file', password)
+  const told = await at.certs('export', 'Back_up', '--format', 'p12', '--out', file, '--password', `file:${password}`)
   expect(told).toMatchObject({ code: 0, stdout: '' })
   expect(told.stderr).not.toContain('correct horse')
   expect(statSync(file).mode & 0o777).toBe(0o600)
   createSecureContext({ pfx: readFileSync(file), passphrase: 'correct horse' })
-  const again = await at.certs('export', 'Back_up', '--format', 'p12', '--out', file, '--password-file', password)
+  const again = await at.certs('export', 'Back_up', '--format', 'p12', '--out', file, '--password', `file:${password}`)
   expect(again).toMatchObject({ code: 3, stderr: expect.stringContaining('--yes answers it') })
 })
 

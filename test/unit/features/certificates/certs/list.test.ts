@@ -5,13 +5,16 @@ import { beforeEach, describe, expect, test, vi } from 'vitest'
 import { certificateEntries } from '#features/certificates/certs/entries.ts'
 import type { ObservedCertificate } from '#features/certificates/certs/entry.ts'
 import { dueEntries } from '#features/certificates/certs/list-json.ts'
+import { onHostsText } from '#features/certificates/certs/list.ts'
 import type { Certificate } from '#pki/certificate.ts'
 import type { LeafKind } from '#pki/leaf.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { cluster } from '../../../observe/samples.ts'
 import { leafRequest, notBefore, sampleCa } from '../../../pki/samples.ts'
 import { madePki, site } from './run.ts'
 import type { Site } from './run.ts'
 
+const of = cluster({ tls: { mode: 'mutual' } })
 let at: Site
 let store: PkiStore
 beforeEach(async () => {
@@ -26,7 +29,7 @@ const issue = async (name: string, kind: LeafKind, days = 365): Promise<Certific
 }
 const newCa = { from: 'new', key: 'ecdsa-p256', subject: {}, notBefore, years: 10 } as const
 const shown = (observed: ObservedCertificate[] = []) =>
-  certificateEntries(store, observed).map(({ use, name, state, generation, mismatches }) => [
+  certificateEntries(of, store, observed).map(({ use, name, state, generation, mismatches }) => [
     `${use} ${name}`.trim(),
     state,
     generation,
@@ -42,10 +45,21 @@ describe('certificates in pki/', () => {
     expect(shown()).toEqual([
       ['CA 1', 'issuing', 1],
       ['server node1', 'current', 1],
+      ['server node1', 'previous', 1],
       ['peer node1', 'current', 1],
       ['client backup', 'current', 1],
     ])
-    expect(certificateEntries(store)[1]?.inPki?.serial).toBe(serial)
+    expect(certificateEntries(of, store)[1]?.inPki?.serial).toBe(serial)
+  })
+
+  test('a certificate counts as being on a host only if the host has this one', async () => {
+    const [other, current] = [await issue('node1', 'server'), await issue('node1', 'server')]
+    const copy = { host: 'node1', use: 'server', name: 'node1' } as const
+    const observed = [
+      { ...copy, where: 'disk', certificate: current },
+      { ...copy, where: 'served', certificate: other },
+    ] as const
+    expect(onHostsText(certificateEntries(of, store, observed)[1] ?? expect.fail())).toBe('disk')
   })
 
   test('during a CA rotation, certificates of the issuing CA come before those of the other', async () => {
@@ -60,6 +74,7 @@ describe('certificates in pki/', () => {
       ['CA 2', 'issuing', 2],
       ['CA 3', 'imported', 3],
       ['server node1', 'current', 2],
+      ['server node1', 'previous', 1],
       ['client app', 'current', 1],
     ])
     await store.trustOnly([2])
@@ -71,13 +86,26 @@ describe('certificates in pki/', () => {
     ])
   })
 
-  test('lists replaced certificates on request', async () => {
-    const old = await issue('app', 'client')
+  test('lists a replaced certificate while members accept it, and afterwards on request', async () => {
+    const old = await issue('app', 'client', 5)
     await issue('app', 'client')
-    const all = store.issued.map((leaf) => store.load(leaf))
-    const entries = certificateEntries(store, [], all)
-    expect(entries.map(({ state }) => state)).toEqual(['issuing', 'current', 'former'])
-    expect(entries[2]?.inPki?.serial).toBe(old.serial)
+    const states = (options: object) => certificateEntries(of, store, [], options).map(({ state }) => state)
+    expect(states({})).toEqual(['issuing', 'current', 'previous'])
+    expect(certificateEntries(of, store)[2]?.inPki?.serial).toBe(old.serial)
+    const now = new Date(Date.now() + 9 * 86_400_000)
+    expect(states({ now })).toEqual(['issuing', 'current'])
+    expect(states({ now, all: true })).toEqual(['issuing', 'current', 'former'])
+  })
+
+  test('no certificate of a removed member is current', async () => {
+    await issue('node9', 'peer')
+    await issue('admin@node9', 'client')
+    await issue('admin@node1', 'client')
+    expect(shown().slice(1)).toEqual([
+      ['peer node9', 'previous', 1],
+      ['client admin@node1', 'current', 1],
+      ['client admin@node9', 'previous', 1],
+    ])
   })
 })
 
@@ -164,7 +192,7 @@ describe('comparison of pki/, disks and served certificates', () => {
     const revokedAt = notBefore.toISOString()
     await store.revoke([{ serial, revokedAt, reason: 'unspecified' }], { thisUpdate: notBefore, nextUpdate: notBefore })
     const due = (seenOn: ObservedCertificate[], days: number) =>
-      dueEntries(certificateEntries(store, seenOn), days, new Date()).map(({ use, name }) => `${use} ${name}`)
+      dueEntries(certificateEntries(of, store, seenOn), days, new Date()).map(({ use, name }) => `${use} ${name}`)
     expect(due([], 10)).toEqual([])
     expect(due([], 30)).toEqual(['client app'])
     expect(due([observed('served', 'server', old)], 10)).toEqual(['server node1'])

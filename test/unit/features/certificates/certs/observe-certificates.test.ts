@@ -53,7 +53,7 @@ describe('certificates on hosts', () => {
     }
     const hosts = new Map([['node1', withFiles('node1', texts)]])
     const { seen: observed } = observedCertificates(secured, { hosts }, new Map([['node1', served(server, peer)]]))
-    const entries = certificateEntries(store, observed)
+    const entries = certificateEntries(secured, store, observed)
     expect(entries.map((entry) => [entry.use, entry.name, entry.seen.length, entry.mismatches])).toEqual([
       ['CA', '1', 3, []],
       ['server', 'node1', 2, []],
@@ -69,7 +69,9 @@ describe('certificates on hosts', () => {
     ])
     const { seen: observed } = observedCertificates(secured, { hosts }, new Map())
     expect(
-      certificateEntries(store, observed).flatMap(({ name, mismatches }) => mismatches.map((line) => [name, line])),
+      certificateEntries(secured, store, observed).flatMap(({ name, mismatches }) =>
+        mismatches.map((line) => [name, line]),
+      ),
     ).toEqual([['2', 'node1 does not trust it (peer-ca.crt)']])
   })
 
@@ -97,7 +99,7 @@ describe('certificates on hosts', () => {
       ['node2', withFiles('node2', { [at.serverCert]: old.pem })],
     ])
     const { seen: observed } = observedCertificates(shared, { hosts }, new Map())
-    expect(certificateEntries(store, observed)[1]).toMatchObject({
+    expect(certificateEntries(shared, store, observed)[1]).toMatchObject({
       name: '@members',
       inPki: server,
       mismatches: [`the disk of node2 has the old serial ${old.serial}`],

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 
 import { beforeEach, describe, expect, test } from 'vitest'
 
+import { recordCertificateAtClient } from '#pki/certificate-at-client.ts'
 import { openPki } from '#pki/open.ts'
 import { readCrl } from '#pki/revocation/read-crl.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -67,6 +68,45 @@ describe('certs revoke', () => {
     const serial = await issue('node9', 'peer')
     expect(await at.certs('revoke', 'node9')).toMatchObject({ code: 0 })
     expect((await listed()).map(([each]) => each)).toEqual([serial])
+  })
+
+  test('the name of a node includes the admin certificate of its host, which alone is refused while in use', async () => {
+    const serials = [await issue('node9', 'peer'), await issue('admin@node9')]
+    await issue('admin@node1')
+    expect((await at.certs('revoke', 'node9')).code).toBe(0)
+    expect((await at.certs('revoke', 'admin@node1', '--yes')).code).toBe(3)
+    expect((await at.certs('revoke', 'node1')).code).toBe(3)
+    expect((await listed()).map(([each]) => each)).toEqual(serials)
+  })
+
+  test('asks before it revokes a previous certificate that a member may still have', async () => {
+    const [previous] = [await issue('node1', 'peer'), await issue('node1', 'peer')]
+    expect((await at.certs('revoke', 'node1', '--previous')).code).toBe(3)
+    expect((await at.certs('revoke', previous)).code).toBe(3)
+    expect((await at.certs('revoke', 'node1', '--previous', '--yes')).code).toBe(0)
+    expect(await listed()).toEqual([[previous, 'unspecified']])
+  })
+
+  test('names tls.revoked for a serial that another copy of pki/ may have issued', async () => {
+    const told = await at.certs('revoke', '6DFCD133C9818D3004F89E3F747C344A')
+    expect(told).toMatchObject({ code: 2, stderr: expect.stringContaining('tls.revoked') })
+  })
+
+  test('--previous keeps the current certificate, and needs a name', async () => {
+    const only = await issue('app')
+    expect((await at.certs('revoke', 'app', '--previous')).code).toBe(0)
+    expect(await listed()).toEqual([])
+    await issue('app')
+    expect((await at.certs('revoke', only, '--previous')).code).toBe(2)
+    expect((await at.certs('revoke', 'app', '--previous')).code).toBe(0)
+    expect(await listed()).toEqual([[only, 'unspecified']])
+  })
+
+  test('--previous asks if the current certificate was never exported', async () => {
+    await issue('app')
+    recordCertificateAtClient(store, store.leaf('app', 'client') ?? expect.fail('not issued'))
+    await issue('app')
+    expect((await at.certs('revoke', 'app', '--previous')).code).toBe(3)
   })
 
   test('prefers a client to a member of the same name', async () => {

@@ -6,6 +6,7 @@ import { vi } from 'vitest'
 import { main } from '#cli/main.ts'
 import { createPki } from '#pki/open.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 import { temporaryFolder } from '../../../pki/openssl.ts'
 import { notBefore } from '../../../pki/samples.ts'
 
@@ -27,22 +28,22 @@ export function site(tls: Record<string, unknown> = {}): Site {
   mkdirSync(folder)
   writeFileSync(
     inventory,
-    `export default ${JSON.stringify({ cluster: 'prod', version: '3.6.18', nodes, tls: { ...tls } })}\n`,
+    `export default ${JSON.stringify({ cluster: 'prod', version: usualRelease, nodes, tls: { ...tls } })}\n`,
   )
   const made: Site = {
     folder,
     inventory,
     certs: (...args) => made.run('certs', ...args),
     async run(...args) {
-      const told = { stdout: '', stderr: '' }
+      const output = { stdout: '', stderr: '' }
       const listen = (stream: 'stdout' | 'stderr') =>
         vi.spyOn(process[stream], 'write').mockImplementation((text) => {
-          told[stream] += typeof text === 'string' ? text : Buffer.from(text).toString()
+          output[stream] += typeof text === 'string' ? text : Buffer.from(text).toString()
           return true
         })
       const spies = [listen('stdout'), listen('stderr')]
       try {
-        return { code: await main([...args, '-i', inventory]), ...told }
+        return { code: await main([...args, '-i', inventory]), ...output }
       } finally {
         for (const spy of spies) spy.mockRestore()
       }

@@ -8,6 +8,7 @@ import { exitCode } from '#base/errors.ts'
 import { rotateCerts } from '#features/certificates/rotate/command.ts'
 import * as connect from '#host/connect.ts'
 import { createPki, openPki } from '#pki/open.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'rotate-ca-'))
 afterEach(() => {
@@ -20,7 +21,7 @@ test('refuses --to imported during a rotation to another CA', async () => {
   const file = join(folder, 'inventory.ts')
   writeFileSync(
     file,
-    "export default { cluster: 'prod', version: '3.6.18', nodes: { node1: { address: '10.0.0.1' } } }\n",
+    `export default { cluster: 'prod', version: '${usualRelease}', nodes: { node1: { address: '10.0.0.1' } } }\n`,
   )
   const tls = { key: 'ecdsa-p256', subject: {}, caYears: 1, leafDays: 9 } as const
   const store = await createPki(join(folder, 'pki'), 'prod', tls, new Date())

@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { createPki } from '#pki/open.ts'
 import { beginOperation } from '#session/operation/record.ts'
-import { waysOutNow } from '#session/operation/ways-out.ts'
+import { readCommandsToEnd } from '#session/operation/ways-out.ts'
 import { reading } from '../../../observe/samples.ts'
 import { sampleSession } from '../../../session/sample-session.ts'
 
@@ -18,7 +18,7 @@ test('--abort is suggested only until the rotation ends trust in the old CA', as
   const session = sampleSession({ state: { openPki: () => Promise.resolve(store) } })
   const finish = 'etcd-deploy rotate-certs --ca --continue'
   const record = beginOperation({ name: 'rotate-certs --ca', args: { from: 1 }, finish })
-  const advice = () => waysOutNow(session, record, reading().observed)
+  const advice = () => readCommandsToEnd(session, record, reading().observed)
   const both = [`finish it: ${finish}`, expect.stringContaining('rotate-certs --ca --abort')]
 
   const next = await store.beginCa({ ...about, from: 'new', years: 1, notBefore: new Date() })

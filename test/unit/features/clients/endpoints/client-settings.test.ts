@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 
 import { clientSettings } from '#features/clients/endpoints/client-settings.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 
 const access = {
   endpoints: ['https://10.0.0.1:2379', 'https://[fd00::1]:2379'],
@@ -11,7 +12,7 @@ const access = {
 }
 
 test('kubeadm: the output is a YAML configuration', () => {
-  expect(clientSettings('kubeadm', access, '3.6.18')).toBe(`apiVersion: kubeadm.k8s.io/v1beta4
+  expect(clientSettings('kubeadm', access, usualRelease)).toBe(`apiVersion: kubeadm.k8s.io/v1beta4
 kind: ClusterConfiguration
 etcd:
   external:
@@ -26,7 +27,7 @@ etcd:
 
 test('without TLS, the output has only endpoints', () => {
   const { endpoints } = access
-  expect(clientSettings('kube-apiserver', { endpoints: endpoints.slice(0, 1) }, '3.6.18')).toBe(
+  expect(clientSettings('kube-apiserver', { endpoints: endpoints.slice(0, 1) }, usualRelease)).toBe(
     '--etcd-servers=https://10.0.0.1:2379\n',
   )
 })
@@ -48,7 +49,7 @@ test.each([
   'a: b',
 ])('the user %s stays text in all versions of YAML', (user) => {
   const settings = (program: 'patroni' | 'milvus'): string =>
-    clientSettings(program, { ...access, user, password: 'PASSWORD' }, '3.6.18')
+    clientSettings(program, { ...access, user, password: 'PASSWORD' }, usualRelease)
   for (const version of ['1.1', '1.2'] as const) {
     expect(parse(settings('patroni'), { version })).toMatchObject({ etcd3: { username: user } })
     expect(parse(settings('milvus'), { version })).toMatchObject({ etcd: { auth: { enabled: true, userName: user } } })
@@ -56,19 +57,19 @@ test.each([
 })
 
 test('CoreDNS: endpoints are separated by spaces, and the CA is the last argument of tls', () => {
-  expect(clientSettings('coredns', { ...access, user: 'dns', password: 'PASSWORD' }, '3.6.18')).toBe(`etcd {
+  expect(clientSettings('coredns', { ...access, user: 'dns', password: 'PASSWORD' }, usualRelease)).toBe(`etcd {
     endpoint https://10.0.0.1:2379 https://[fd00::1]:2379
     tls /srv/a.crt /srv/a.key "/srv/our keys/it's/ca.crt"
     credentials dns PASSWORD
 }
 `)
-  expect(clientSettings('coredns', { endpoints: ['http://a:2379'] }, '3.6.18')).toBe(
+  expect(clientSettings('coredns', { endpoints: ['http://a:2379'] }, usualRelease)).toBe(
     'etcd {\n    endpoint http://a:2379\n}\n',
   )
 })
 
 test('Cilium: endpoints are a YAML list', () => {
-  expect(parse(clientSettings('cilium', access, '3.6.18'))).toEqual({
+  expect(parse(clientSettings('cilium', access, usualRelease))).toEqual({
     endpoints: access.endpoints,
     'trusted-ca-file': access.caFile,
     'cert-file': access.certFile,
@@ -78,7 +79,7 @@ test('Cilium: endpoints are a YAML list', () => {
 
 test('Calico: the output is a list of variables', () => {
   const login = { endpoints: ['http://a:2379', 'http://b:2379'], user: 'calico', password: 'PASSWORD' }
-  expect(clientSettings('calico', login, '3.6.18')).toBe(
+  expect(clientSettings('calico', login, usualRelease)).toBe(
     'DATASTORE_TYPE=etcdv3\nETCD_ENDPOINTS=http://a:2379,http://b:2379\nETCD_USERNAME=calico\nETCD_PASSWORD=PASSWORD\n',
   )
 })

@@ -41,6 +41,18 @@ test('the certificate of Prometheus is never chosen for another program', async 
   )
 })
 
+test('the health check of haproxy gets a key only if the user has chosen one', async () => {
+  const at = await withClients('app')
+  expect(await run(at, '--for', 'haproxy')).toMatchObject({ code: 3, stdout: '' })
+  expect((await run(at, '--for', 'haproxy', '--client', 'app')).stdout).toContain('/app.crt')
+  expect((await run(await withClients('app', 'haproxy'), '--for', 'haproxy')).stdout).toContain('/haproxy.crt')
+  const inventory = join(at.folder, 'with-port.mjs')
+  writeFileSync(inventory, readFileSync(at.inventory, 'utf8').replace('{', '{ metricsPort: 2381,'))
+  expect((await run({ ...at, inventory }, '--for', 'haproxy')).stdout).toContain(
+    'server node1 10.0.0.1:2379 port 2381\n',
+  )
+})
+
 test('with several clients, --client selects one, and --dir sets the directory of its files', async () => {
   const at = await withClients('apiserver', 'backup')
   expect((await run(at, '--for', 'kube-apiserver')).stdout).toContain('/apiserver.key')

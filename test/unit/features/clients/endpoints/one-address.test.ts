@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { dnsRecords } from '#features/clients/endpoints/dns-records.ts'
-import { haproxyConfig, listenPlace, listenWarnings } from '#features/clients/endpoints/haproxy.ts'
+import { haproxyConfig, parseListenAddress, listenWarnings } from '#features/clients/endpoints/haproxy.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 
 const files = { caFile: '/my keys/ca.crt', certFile: '/k/h.crt' }
@@ -29,11 +29,11 @@ test.each<[Record<string, unknown>, string]>([
   [one({ address: 'fd00::1' }), 'server a [fd00::1]:2379 '],
   [one({ address: 'a.lab.test' }), 'server a a.lab.test:2379 init-addr libc,none '],
 ])('haproxy.cfg for %j contains %j', (keys, text) => {
-  expect(haproxyConfig(resolved(minimal(keys)), listenPlace(), files)).toContain(text)
+  expect(haproxyConfig(resolved(minimal(keys)), parseListenAddress(), files)).toContain(text)
 })
 
 test.each(['', 'a b', 'a:0', 'a:70000', 'me@a', 'https://a', 'a\n  mode http'])('--listen %j is refused', (text) => {
-  expect(() => listenPlace(text)).toThrow('--listen')
+  expect(() => parseListenAddress(text)).toThrow('--listen')
 })
 
 test.each([
@@ -44,7 +44,7 @@ test.each([
   ['*:2379', /must be in tls.sans/],
 ])('the warning for --listen %s matches %s', (text, warning) => {
   const cluster = resolved(minimal({ tls: { sans: ['10.0.0.9'] } }))
-  expect(listenWarnings(cluster, ['127.0.0.1', '*.lab.test'], listenPlace(text)).join()).toMatch(warning)
+  expect(listenWarnings(cluster, ['127.0.0.1', '*.lab.test'], parseListenAddress(text)).join()).toMatch(warning)
 })
 
 test('SRV records lead to advertised names, and to new names for addresses', () => {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
-import { clientCertificates, clientCertificatesSection } from '#features/clients/status/client-certificates.ts'
-import { keepHandedOut, noteExported } from '#pki/certificate-at-client.ts'
+import { clientCertificateStatuses, clientCertificatesSection } from '#features/clients/status/client-certificates.ts'
+import { recordCertificateAtClient, noteExported } from '#pki/certificate-at-client.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 import { reading } from '../../../observe/samples.ts'
 import { leafRequest, notBefore } from '../../../pki/samples.ts'
@@ -29,25 +29,25 @@ test.each([
   [600, [true]],
 ])('after %i of 40 days, the clients without deliver are due: %j', async (days, due) => {
   const { store } = await issued()
-  expect(clientCertificates(cluster, store, afterDays(days)).map((each) => each.due)).toEqual(due)
+  expect(clientCertificateStatuses(cluster, store, afterDays(days)).map((each) => each.due)).toEqual(due)
 })
 
 test('a renewal in pki/ counts only after the export', async () => {
   const { store, leaf, issue } = await issued()
   await issue('apiserver', 300)
-  keepHandedOut(store, leaf)
+  recordCertificateAtClient(store, leaf)
   const next = 'etcd-deploy certs export apiserver --format pem'
-  expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: true, next }])
+  expect(clientCertificateStatuses(cluster, store, afterDays(20))).toMatchObject([{ due: true, next }])
   noteExported(store, 'apiserver')
-  expect(clientCertificates(cluster, store, afterDays(20))).toMatchObject([{ due: false }])
+  expect(clientCertificateStatuses(cluster, store, afterDays(20))).toMatchObject([{ due: false }])
 })
 
 test('a client that lacks the long certificate is due at once, and still after its own has expired', async () => {
   const { store, issue } = await issued()
   const [short] = await issue('apiserver', 365)
-  const dueAfter = (days: number) => clientCertificates(cluster, store, afterDays(days)).map(({ due }) => due)
+  const dueAfter = (days: number) => clientCertificateStatuses(cluster, store, afterDays(days)).map(({ due }) => due)
   expect([1, 240, 250].flatMap(dueAfter)).toEqual([false, false, true])
-  keepHandedOut(store, short ?? expect.fail())
+  recordCertificateAtClient(store, short ?? expect.fail())
   await issue('apiserver', 3000)
   expect([1, 400].flatMap(dueAfter)).toEqual([true, true])
   noteExported(store, 'apiserver')
@@ -56,7 +56,7 @@ test('a client that lacks the long certificate is due at once, and still after i
 
 test('such a certificate has a metric, and the exit code 4 if it is due', async () => {
   const { store, leaf } = await issued()
-  const ofSections = new Map([[clientCertificatesSection, clientCertificates(cluster, store, afterDays(20))]])
+  const ofSections = new Map([[clientCertificatesSection, clientCertificateStatuses(cluster, store, afterDays(20))]])
   const status = statusOf({ ...reading(), ofSections })
   expect(status.exitCode).toBe(4)
   expect(metricsText([status])).toContain(`use="client apiserver"} ${leaf.certificate.notAfter.getTime() / 1000}\n`)

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 
 import type { DeployError } from '#base/errors.ts'
-import { answersOf, type InitOptions } from '#editing/answers.ts'
+import { askForInventory, type InitOptions } from '#editing/answers.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 
@@ -20,7 +20,7 @@ async function answers(options: InitOptions, typed?: string[], exists = true) {
     if (answer === undefined) throw new Error(`no answer for: ${question}`)
     return answer
   }
-  const raw = await answersOf(options, {
+  const raw = await askForInventory(options, {
     file,
     ask: typed && { text },
     problemsOf: (some) => {

@@ -12,6 +12,7 @@ import { tryHosts } from '#features/cluster/init/try-hosts.ts'
 import { loadInventory } from '#inventory/load.ts'
 import * as connect from '#session/connect.ts'
 import { ed25519Pair } from '../../../../instruments/ed25519-pair.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 import { factorServer, hostKey, nobodyThere } from '../../../host/ssh-server.ts'
 import { minimal, resolved } from '../../../inventory/samples.ts'
 
@@ -34,7 +35,7 @@ const nodes = 'node1=10.0.0.1 node2=10.0.0.2 node3=10.0.0.3'
 
 function initHere(options: Partial<InitOptions> = {}, name = 'inventory.ts'): Promise<number> {
   const inventory = join(directory, name)
-  return init({ inventory, cluster: 'prod', etcd: '3.6.18', nodes, try: false, ...options }, '1.2.3')
+  return init({ inventory, cluster: 'prod', etcd: usualRelease, nodes, try: false, ...options }, '1.2.3')
 }
 
 function contentOf(name: string): string {
@@ -49,7 +50,7 @@ test('writes a readable inventory that loads', async () => {
 // etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.
 export default defineInventory({
   cluster: 'prod',
-  version: '3.6.18',
+  version: '${usualRelease}',
   nodes: {
     node1: { address: '10.0.0.1' },
     node2: { address: '10.0.0.2' },
@@ -96,7 +97,7 @@ test.each([
 })
 
 test('without a terminal, lists missing flags, also as JSON, with exit code 2', async () => {
-  expect(await init({ inventory: join(directory, 'inventory.ts'), etcd: '3.6.18', json: true }, '1.2.3')).toBe(2)
+  expect(await init({ inventory: join(directory, 'inventory.ts'), etcd: usualRelease, json: true }, '1.2.3')).toBe(2)
   expect(JSON.parse(output.stdout)).toMatchObject({
     type: 'error',
     error: { exitCode: 2, message: expect.stringMatching(/^--cluster, --nodes are missing/) as string },

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
-import { addTypesOf, ownInstallation } from '#features/cluster/init/editor-help.ts'
+import { addInstalledTypes, ownInstallation } from '#features/cluster/init/editor-help.ts'
 
 let home: string
 let site: string
@@ -26,11 +26,11 @@ test('only a program with its own Node.js beside the types needs a tsconfig.json
 
 test('writes a tsconfig.json that leads to the installed types', async () => {
   const file = join(site, 'tsconfig.json')
-  expect(await addTypesOf(home, site)).toEqual({ kind: 'written', file })
+  expect(await addInstalledTypes(home, site)).toEqual({ kind: 'written', file })
   expect(JSON.parse(readFileSync(file, 'utf8'))).toMatchObject({
     compilerOptions: { paths: { 'etcd-deploy': [join(home, 'dist/src/index.d.ts')] } },
   })
-  expect(await addTypesOf(home, site)).toEqual({ kind: 'there', file })
+  expect(await addInstalledTypes(home, site)).toEqual({ kind: 'there', file })
 })
 
 test('does not change an existing tsconfig.json of the repository, but tells what it lacks', async () => {
@@ -38,7 +38,7 @@ test('does not change an existing tsconfig.json of the repository, but tells wha
   mkdirSync(join(site, 'prod'))
   const file = join(site, 'tsconfig.json')
   writeFileSync(file, '{}')
-  const { kind, advice } = await addTypesOf(home, join(site, 'prod'))
+  const { kind, advice } = await addInstalledTypes(home, join(site, 'prod'))
   expect(kind).toBe('lacking')
   expect(advice).toBe(`add "paths": {"etcd-deploy":["${home}/dist/src/index.d.ts"]} to the compilerOptions in ${file}`)
   expect(readFileSync(file, 'utf8')).toBe('{}')

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 
 import { inventory } from '#features/cluster/inventory/command.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 
 let directory: string
 let output = { stdout: '', stderr: '' }
@@ -28,7 +29,7 @@ function written(nodes: string, ssh = `{ user: 'deploy', key: 'gone', agent: fal
   const file = join(directory, 'inventory.ts')
   writeFileSync(
     file,
-    `export default {\n  cluster: 'prod',\n  version: '3.6.18',\n  nodes: ${nodes},\n  ssh: ${ssh},\n}\n`,
+    `export default {\n  cluster: 'prod',\n  version: '${usualRelease}',\n  nodes: ${nodes},\n  ssh: ${ssh},\n}\n`,
   )
   return file
 }
@@ -39,7 +40,7 @@ test('prints common values once, then those of each node, all with their origin'
   expect(await inventory({ inventory: written(two) })).toBe(0)
   const sections = output.stdout.split('\n\n')
   expect(sections.map((section) => section.split('\n')[0])).toEqual([
-    `prod on etcd 3.6.18, 2 members: ${join(directory, 'inventory.ts')}`,
+    `prod on etcd ${usualRelease}, 2 members: ${join(directory, 'inventory.ts')}`,
     'the cluster',
     'every node',
     'a',

@@ -9,6 +9,7 @@ import type { RunEvent } from '#engine/events.ts'
 import { runPlaybook } from '#features/cluster/run/command.ts'
 import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
+import { usualRelease } from '../../../../lab/releases/versions.ts'
 import { FakeCluster } from '../../../cli/fake-cluster.ts'
 
 const chrony = fileURLToPath(new URL('../../../../../docs/examples/chrony.ts', import.meta.url))
@@ -28,7 +29,13 @@ beforeEach(async () => {
   for (const stream of ['stdout', 'stderr'] as const)
     vi.spyOn(process[stream], 'write').mockImplementation((text) => ((output[stream] += String(text)), true))
   const nodes = { node1: { address: '10.0.0.1' }, node2: { address: '10.0.0.2' } }
-  const raw = { cluster: 'prod', version: '3.6.18', nodes, tls: { mode: 'off' }, binaries: { installed: '/usr/bin' } }
+  const raw = {
+    cluster: 'prod',
+    version: usualRelease,
+    nodes,
+    tls: { mode: 'off' },
+    binaries: { installed: '/usr/bin' },
+  }
   writeFileSync(inventory, `export default ${JSON.stringify(raw)}\n`)
   fake = new FakeCluster(await loadInventory(inventory, { connects: false }))
   lacking = new Map()
@@ -106,7 +113,7 @@ describe('an invalid playbook', () => {
   let files = 0
   function written(text: string): string {
     const file = join(directory, `playbook${++files}.ts`)
-    writeFileSync(file, `import { definePlaybook, stage, type Change, type Seen } from 'etcd-deploy'\n${text}`)
+    writeFileSync(file, `import { definePlaybook, stage, type Change, type ObservedState } from 'etcd-deploy'\n${text}`)
     return file
   }
   const withNext = (next: string, about = 'hosts'): string =>
@@ -134,7 +141,7 @@ describe('an invalid playbook', () => {
     expect(output.stderr).toMatch(message)
   })
 
-  const whole = `{ host: 'node1', what: 'w', why: 'y', script: { text: ':' }, timeoutMs: 1, predict: (seen: Seen) => seen }`
+  const whole = `{ host: 'node1', what: 'w', why: 'y', script: { text: ':' }, timeoutMs: 1, predict: (observed: ObservedState) => observed }`
   test.each<[string, string, RegExp, number]>([
     ['throws', `() => { throw new TypeError('oops') }`, /step it: next throws: oops/, 1],
     ['returns a promise', `async () => [] as never`, /step it: next returns a promise, but must return a list/, 2],

@@ -8,7 +8,12 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
-import { checkAuth, checkQuota, checkSnapshotFits, checkSnapshotVersion } from '#preflight/data/snapshot-fits.ts'
+import {
+  checkSnapshotAuth,
+  checkQuota,
+  checkSnapshotFits,
+  checkSnapshotVersion,
+} from '#preflight/data/snapshot-fits.ts'
 import playbook from '../../../../../playbooks/up.ts'
 import { desiredState } from '../../../desired/samples.ts'
 import { errorsOf } from '../../../errors-of.ts'
@@ -70,10 +75,10 @@ test.each([
 })
 
 test("a restore with etcd's authentication needs client certificates", () => {
-  expect(errorsOf(checkAuth(of, { file: '/a.db', authEnabled: true }))[0]).toMatchObject({ exitCode: 3 })
-  expect(errorsOf(checkAuth(of, { file: '/a.db', authEnabled: false }))[0]).toBeUndefined()
+  expect(errorsOf(checkSnapshotAuth(of, { file: '/a.db', authEnabled: true }))[0]).toMatchObject({ exitCode: 3 })
+  expect(errorsOf(checkSnapshotAuth(of, { file: '/a.db', authEnabled: false }))[0]).toBeUndefined()
   expect(
-    errorsOf(checkAuth(cluster({ tls: { mode: 'mutual' } }), { file: '/a.db', authEnabled: true }))[0],
+    errorsOf(checkSnapshotAuth(cluster({ tls: { mode: 'mutual' } }), { file: '/a.db', authEnabled: true }))[0],
   ).toBeUndefined()
 })
 

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 
-import { chooseSource, noChoice, type Source } from '#features/recovery/recover/choose.ts'
+import { chooseSource, noChoice, type RecoverySource } from '#features/recovery/recover/choose.ts'
 
-function source(name: string, revision: number | undefined, parts: Partial<Source> = {}): Source {
+function source(name: string, revision: number | undefined, parts: Partial<RecoverySource> = {}): RecoverySource {
   return { kind: name === 'backup' ? 'backup' : 'survivor', name, label: name, revision, keys: 5, ...parts }
 }
 
 const damaged = source('node1', undefined, { doubt: 'its database cannot be read' })
 const earlier = source('backup', 99, { isOfOtherCluster: true })
 
-test.each<[string, Source[], string | undefined, string]>([
+test.each<[string, RecoverySource[], string | undefined, string]>([
   ['the highest revision wins', [source('node1', 9), source('node2', 10)], undefined, 'node2'],
   ['a backup wins against an outdated survivor', [source('node1', 9), source('backup', 10)], undefined, 'backup'],
   ['a survivor wins against an equal backup', [source('backup', 9), source('node1', 9)], undefined, 'node1'],
@@ -21,7 +21,7 @@ test.each<[string, Source[], string | undefined, string]>([
   expect(chooseSource(sources, from, ['recover']).name).toBe(name)
 })
 
-test.each<[string, Source[], string | undefined, RegExp]>([
+test.each<[string, RecoverySource[], string | undefined, RegExp]>([
   ['a damaged survivor may have newer data', [damaged, source('backup', 3)], undefined, /node1 may be damaged/],
   ['survivors have diverged', [source('node1', 9), source('node2', 9, { keys: 4 })], undefined, /different keys/],
   ['a value differs', [source('node1', 9, { sum: 1 }), source('node2', 9, { sum: 2 })], undefined, /or values/],

@@ -8,11 +8,12 @@ import {
   checkSameRecovery,
   checkStillStopped,
 } from '#features/recovery/recover/refusals.ts'
-import { checkGoneNames, checkSilent, checkStillConnected } from '#features/recovery/restore/gone.ts'
+import { checkDeadHostNames, checkSilent, checkStillConnected } from '#features/recovery/restore/dead-hosts.ts'
 import { countMembers, missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
 import { isUntouched } from '#features/recovery/restore/recorded.ts'
 import type { ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
+import { coded, type Facts } from '../../../../facts.ts'
 import { away, cluster, etcd, host, memberDirectories, stopped } from '../../../observe/samples.ts'
 
 const of = cluster()
@@ -29,28 +30,32 @@ function unhealthy(status: Parameters<typeof etcd>[3]): ReachedHost {
   return host(of, 'node1', { etcd: etcd(of, 'node1', { healthy: false }, status) })
 }
 
+function codes(problems: Problem[]): string[] {
+  return problems.map(({ error }) => error.code)
+}
+
 function text(problems: Problem[]): string {
   return problems.map(({ error }) => error.message).join('\n') || 'accepted'
 }
 
-test.each<[string, ObservedHost, string]>([
-  ['serves', host(of, 'node1'), 'sees a leader'],
-  ['has a leader, but fails reads', unhealthy({}), 'sees a leader'],
-  ['has no leader', unhealthy({ leader: undefined }), 'accepted'],
-  ['is a learner', unhealthy({ isLearner: true }), 'unknown whether'],
-  ['hangs', host(of, 'node1', { etcd: undefined }), 'unknown whether'],
-  ['waits for its peers', withData({ active: 'activating' }), 'accepted'],
+test.each<[string, ObservedHost, string[]]>([
+  ['serves', host(of, 'node1'), ['quorum-not-lost']],
+  ['has a leader, but fails reads', unhealthy({}), ['quorum-not-lost']],
+  ['has no leader', unhealthy({ leader: undefined }), []],
+  ['is a learner', unhealthy({ isLearner: true }), ['leader-unknown']],
+  ['hangs', host(of, 'node1', { etcd: undefined }), ['leader-unknown']],
+  ['waits for its peers', withData({ active: 'activating' }), []],
 ])('the check for a leader, with a survivor that %s', (_, on, result) => {
-  expect(text(checkNoLeader(of, observed(on)))).toContain(result)
+  expect(codes(checkNoLeader(of, observed(on)))).toEqual(result)
 })
 
-test.each<[string, ObservedHost, number, string]>([
-  ['is stopped', withData(), 3, 'enough members'],
-  ['is stopped, of four members', withData(), 4, 'accepted'],
-  ['has no data', empty, 3, 'accepted'],
-  ['keeps crashing', withData({ active: 'activating', sub: 'auto-restart' }), 3, 'accepted'],
+test.each<[string, ObservedHost, number, string[]]>([
+  ['is stopped', withData(), 3, ['quorum-can-return']],
+  ['is stopped, of four members', withData(), 4, []],
+  ['has no data', empty, 3, []],
+  ['keeps crashing', withData({ active: 'activating', sub: 'auto-restart' }), 3, []],
 ])('the check for a majority, with a second member that %s', (_, second, total, result) => {
-  expect(text(checkQuorumIsLost(of, total, observed(withData(), second)))).toContain(result)
+  expect(codes(checkQuorumIsLost(of, total, observed(withData(), second)))).toEqual(result)
 })
 
 test('a learner does not count for the majority', () => {
@@ -70,7 +75,7 @@ test('without a member list, a learner is known by its own answer', () => {
 })
 
 test('a member without a leader is not the only voter, even if pki/ knows no other', () => {
-  expect(text(checkQuorumIsLost(of, 1, observed(withData(), empty)))).toContain('enough members')
+  expect(codes(checkQuorumIsLost(of, 1, observed(withData(), empty)))).toEqual(['quorum-can-return'])
   const waiting = {
     ...withData(),
     etcd: etcd(of, 'node1', { healthy: false, members: undefined }, { leader: undefined }),
@@ -84,7 +89,7 @@ test('a host that refuses the login is not gone', () => {
 })
 
 test('--gone accepts only missing hosts', () => {
-  expect(text(checkGoneNames(['node1', 'node2', 'node9'], of.nodes.slice(1), of))).toBe(
+  expect(text(checkDeadHostNames(['node1', 'node2', 'node9'], of.nodes.slice(1), of))).toBe(
     '--gone node1: this host answers\n--gone node9: the cluster has no such member',
   )
 })
@@ -129,12 +134,12 @@ test.each<[string | undefined, boolean, string]>([
   expect(text(checkSameRecovery(of, recorded, { from, hasEnded, left: 3 }))).toContain(result)
 })
 
-test.each<[string, ObservedState, number, string]>([
-  ['a minority serves', observed(host(of, 'node1')), 1, 'only 1 of its 3 voters'],
-  ['a majority serves', observed(host(of, 'node1'), host(of, 'node2')), 2, 'accepted'],
-  ['no member serves', observed(unhealthy({ leader: undefined })), 1, 'accepted'],
+test.each<[string, ObservedState, number, Facts[]]>([
+  ['a minority serves', observed(host(of, 'node1')), 1, [coded('member-not-gone', 1, 3)]],
+  ['a majority serves', observed(host(of, 'node1'), host(of, 'node2')), 2, []],
+  ['no member serves', observed(unhealthy({ leader: undefined })), 1, []],
 ])('the check of gone members, if %s', (_, state, left, result) => {
-  expect(text(checkStillConnected(of, state, of.nodes.slice(left)))).toContain(result)
+  expect(checkStillConnected(of, state, of.nodes.slice(left)).map(({ error }) => error)).toMatchObject(result)
 })
 
 test('a living member that an old inventory lacks is to be listed, not switched off', () => {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest'
 
-import { findSources, type Search } from '#features/recovery/recover/sources.ts'
+import { findSources, type SourceSearch } from '#features/recovery/recover/sources.ts'
 import * as survivors from '#features/recovery/recover/survivors.ts'
 import type { Session } from '#session/session.ts'
 import { cluster, memberDirectories, stopped } from '../../../observe/samples.ts'
@@ -16,7 +16,7 @@ test.each([
     observed: { hosts: new Map([['node2', on]]) },
     clusterId: 'old',
     attempts: [{ clusterId: 'new', survivors: [], onHost: { host: 'node1' } }],
-  } as unknown as Search
+  } as unknown as SourceSearch
   const session = { cluster: cluster(), connections: new Map(), emit: () => {} } as unknown as Session
   expect((await findSources(session, search)).map(({ name }) => name)).toEqual(sources)
 })

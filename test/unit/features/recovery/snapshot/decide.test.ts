@@ -2,12 +2,12 @@ import { expect, test } from 'vitest'
 
 import type { LockFacts } from '#features/recovery/locks/facts.ts'
 import { decideRestore, type RestoreFacts } from '#features/recovery/snapshot/decide.ts'
-import type { Source } from '#features/recovery/snapshot/source.ts'
+import type { RestoreSource } from '#features/recovery/snapshot/source.ts'
 import { cluster, reading } from '../../../observe/samples.ts'
 
 const database = { host: 'node1', path: '/var/lib/etcd/member/snap/db', sizeBytes: 4096 }
-const file = { kind: 'file', snapshot: { file: 'old.db' } } as Source
-const largeBackup = { kind: 'backup', snapshot: { onHost: database } } as Source
+const file = { kind: 'file', snapshot: { file: 'old.db' } } as RestoreSource
+const largeBackup = { kind: 'backup', snapshot: { onHost: database } } as RestoreSource
 const stopped = { observed: { hosts: new Map() }, databases: [] }
 const usual: RestoreFacts = {
   cluster: cluster(),

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import type { BackupJson } from '#features/past/backups/backup-model.ts'
-import { newestOf } from '#features/past/newest-backup.ts'
+import { newestGoodBackup } from '#features/past/newest-backup.ts'
 import { backupAt } from '../../backups/samples.ts'
 
 function backup(clusterId: string, day: number, suspect: string | null = null): BackupJson {
@@ -9,21 +9,23 @@ function backup(clusterId: string, day: number, suspect: string | null = null): 
 }
 
 test('a suspect backup is skipped, and the user must name one if all are suspect', () => {
-  expect(newestOf([backup('a', 23, 'it differs'), backup('a', 22)], undefined).revision).toBe(22)
-  expect(() => newestOf([backup('a', 23, 'it differs')], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
+  expect(newestGoodBackup([backup('a', 23, 'it differs'), backup('a', 22)], undefined).revision).toBe(22)
+  expect(() => newestGoodBackup([backup('a', 23, 'it differs')], undefined)).toThrow(
+    expect.objectContaining({ exitCode: 3 }),
+  )
 })
 
 test('one cluster needs no choice', () => {
-  expect(newestOf([backup('a', 23), backup('a', 22)], undefined).revision).toBe(23)
+  expect(newestGoodBackup([backup('a', 23), backup('a', 22)], undefined).revision).toBe(23)
 })
 
 test('with backups of several clusters the user chooses, because the newest may be of an empty one', () => {
   const both = [backup('b', 23), backup('a', 22), backup('a', 21)]
-  expect(() => newestOf(both, undefined)).toThrow(expect.objectContaining({ exitCode: 2 }))
-  expect(() => newestOf(both, 'c')).toThrow(/no backup of a cluster with the ID c/)
-  expect(newestOf(both, 'A').revision).toBe(22)
+  expect(() => newestGoodBackup(both, undefined)).toThrow(expect.objectContaining({ exitCode: 2 }))
+  expect(() => newestGoodBackup(both, 'c')).toThrow(/no backup of a cluster with the ID c/)
+  expect(newestGoodBackup(both, 'A').revision).toBe(22)
 })
 
 test('without a backup, it refuses', () => {
-  expect(() => newestOf([], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
+  expect(() => newestGoodBackup([], undefined)).toThrow(expect.objectContaining({ exitCode: 3 }))
 })

@@ -7,7 +7,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import { DeployError } from '#base/errors.ts'
 import type { Restoration } from '#features/recovery/restore/recorded.ts'
 import type { Situation } from '#features/recovery/restore/situation.ts'
-import type { Decision } from '#features/recovery/snapshot/decide.ts'
+import type { RestoreDecision } from '#features/recovery/snapshot/decide.ts'
 import { keepPresent } from '#features/recovery/snapshot/present-data.ts'
 import { finishWithUndo } from '#features/recovery/snapshot/undo.ts'
 import { findFile, readPages } from '#observe/data/host-file.ts'
@@ -17,7 +17,7 @@ import { cluster, reading } from '../../../observe/samples.ts'
 
 vi.mock('#features/backups/api.ts')
 vi.mock('#observe/data/host-file.ts')
-vi.mock('#session/forget-ended.ts', () => ({ forgetStopped: async () => [] }))
+vi.mock('#session/forget-former-members.ts', () => ({ forgetStopped: async () => [] }))
 vi.mock('#snapshots/take.ts')
 vi.mock('#transfer/download.ts')
 
@@ -51,7 +51,7 @@ async function undoAfterRestore(inodeAt: string): Promise<{ note: string; conten
     emit: ({ message }: { message: string }) => messages.push(message),
   }
   const now = { session, observed: reading().observed, gone: [] } as unknown as Situation
-  const decision = { present: { how: 'snapshot', databases: [database] } } as unknown as Decision
+  const decision = { present: { how: 'snapshot', databases: [database] } } as unknown as RestoreDecision
   const copy = await keepPresent(now, decision, () => Promise.resolve())
   await finishWithUndo(now, { copy } as Restoration, { request: 'other' })
   const note = messages.at(-1) ?? ''

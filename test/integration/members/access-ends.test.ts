@@ -1,0 +1,3 @@
+import { allScenarios, testAccessEnds } from './ways-to-leave.ts'
+
+testAccessEnds(allScenarios)
