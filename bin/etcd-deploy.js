@@ -7,11 +7,10 @@ if (process.platform === 'win32') {
   )
   process.exit(2)
 }
-const [major, minor] = process.versions.node.split('.').map(Number)
-if (major < 22 || (major === 22 && minor < 19)) {
+if (Number.parseInt(process.versions.node, 10) < 26) {
   process.stderr.write(
-    `etcd-deploy needs Node.js 22.19 or newer; this is ${process.versions.node} (${process.execPath}).\n` +
-      'Install a current one from https://nodejs.org, or run it with: npx -p node@24 -- etcd-deploy\n',
+    `etcd-deploy needs Node.js 26 or newer; this is ${process.versions.node} (${process.execPath}).\n` +
+      'Install a current one from https://nodejs.org, or run it with: npx -p node@26 -- etcd-deploy\n',
   )
   process.exit(2)
 }

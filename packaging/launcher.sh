@@ -5,7 +5,7 @@ here=${here%/bin/*}
 
 refuse() {
   echo "etcd-deploy: this package needs $1" >&2
-  echo "Install it on a newer system, or use the npm package with your own Node.js 22.19 or newer." >&2
+  echo "Install it on a newer system, or use the npm package with your own Node.js 26 or newer." >&2
   exit 2
 }
 

@@ -3,12 +3,12 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, realpathSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { installProblem, nodeOfNpm } from './install-problem.mjs'
+import { installProblem } from './install-problem.mjs'
 
 const { env } = process
 const globalPlace = join(env['npm_config_global_prefix'] ?? '', 'lib/node_modules', env.npm_package_name ?? '')
 const isTemporaryClone = env['_PACOTE_NO_PREPARE_'] !== undefined
-const problem = installProblem(process.platform, nodeOfNpm())
+const problem = installProblem(process.platform, process.versions.node)
 
 if (problem !== undefined) {
   console.error(problem)

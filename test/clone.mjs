@@ -4,13 +4,16 @@ import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
-import { installProblem, nodeOfNpm } from '../packaging/install-problem.mjs'
+import { installProblem } from '../packaging/install-problem.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 
-/** Returns why this machine cannot install the dependencies, unless they are installed. */
+/** Returns why this machine cannot build and test the clone. */
 export function cloneProblem() {
-  return isInstalled() ? undefined : installProblem(process.platform, nodeOfNpm())
+  const cannotRun = `This build of Node.js cannot run TypeScript, as the tests need: install one from https://nodejs.org.`
+  return (
+    installProblem(process.platform, process.versions.node) ?? (process.features.typescript ? undefined : cannotRun)
+  )
 }
 
 /** Installs the dependencies if needed, which also builds. Returns false if they are still missing. */
@@ -29,18 +32,10 @@ export function build() {
  * @param {string} file
  */
 export function runTypeScript(file) {
-  const locked = join(root, 'node_modules/.bin/node')
-  // With `ignore-scripts`, npm does not install the Node of the dependencies.
-  if (!existsSync(locked) && !process.features.typescript) {
-    console.error(
-      `Node.js ${process.versions.node} cannot run TypeScript: install a newer one with npm rebuild node --ignore-scripts=false`,
-    )
-    return 1
-  }
   // Ctrl-C also reaches the child, which then cleans up.
   process.on('SIGINT', () => {})
   const args = [join(root, file), ...process.argv.slice(2)]
-  return spawnSync(existsSync(locked) ? locked : process.execPath, args, { cwd: root, stdio: 'inherit' }).status ?? 130
+  return spawnSync(process.execPath, args, { cwd: root, stdio: 'inherit' }).status ?? 130
 }
 
 /**

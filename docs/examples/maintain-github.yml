@@ -21,7 +21,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm install -g ./etcd-deploy-*.tgz
       - name: Maintain the cluster
         env:

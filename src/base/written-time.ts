@@ -84,10 +84,7 @@ function clockTime(text: string, nowMs: number): ClockTime | undefined {
 
 /** Rewrites the dates of file names, syslog, `date`, openssl and mail to `2026-03-01 14:02`. */
 function withStandardDate(text: string, nowMs: number): string {
-  // Two expressions, because Node.js 22 refuses one that has the same name for two groups.
-  const monthFirst = /^(?<month>[a-z]+) (?<day>\d\d?),?(?<rest> .*)?$/i
-  const dayFirst = /^(?<day>\d\d?) (?<month>[a-z]+),?(?<rest> .*)?$/i
-  const named = (monthFirst.exec(text) ?? dayFirst.exec(text))?.groups
+  const named = /^(?:(?<month>[a-z]+) (?<day>\d\d?)|(?<day>\d\d?) (?<month>[a-z]+)),?(?<rest> .*)?$/i.exec(text)?.groups
   const month = indexIn(months, named?.['month'] ?? '')
   if (named === undefined || month === -1) return withStandardSeparators(text)
   const { day = '', rest = '' } = named

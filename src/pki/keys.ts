@@ -29,7 +29,7 @@ export function readKey(pem: Secret): KeyObject {
 
 /** PKCS#8, PEM. */
 export function keyPem(key: KeyObject): Secret {
-  return new Secret(key.export({ type: 'pkcs8', format: 'pem' }).toString())
+  return new Secret(key.export({ type: 'pkcs8', format: 'pem' }))
 }
 
 /** `ecdsa-p256`, `rsa-2048`; for other keys their own name. */

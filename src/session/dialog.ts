@@ -21,7 +21,7 @@ type DialogOptions = Partial<Pick<Asking, 'aside' | 'isUnattended'>>
  * immediately.
  */
 export function openDialog(options: ChangeOptions, dialogOptions: DialogOptions = {}): Dialog {
-  const { aside = (question) => question(), isUnattended } = dialogOptions
+  const { aside = <T>(question: () => Promise<T>) => question(), isUnattended } = dialogOptions
   const interruption = new AbortController()
   const { signal } = interruption
   const interrupt = (reason: DeployError): void => interruption.abort(reason)

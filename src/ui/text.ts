@@ -7,13 +7,11 @@ import { eastAsianWidth } from 'get-east-asian-width'
  * keeps newlines. With such marks, a malicious file name could look like another one.
  */
 export function clean(text: string): string {
-  return (
-    withoutEscapes(text)
-      .replace(/\r\n?/g, '\n')
-      .replace(/\t/g, '  ')
-      // oxlint-disable-next-line no-control-regex
-      .replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g, '')
-  )
+  return withoutEscapes(text)
+    .replace(/\r\n?/g, '\n')
+    .replace(/\t/g, '  ')
+    // oxlint-disable-next-line no-control-regex
+    .replace(/[\u0000-\u0009\u000b-\u001f\u007f-\u009f\u200e\u200f\u2028-\u202e\u2066-\u2069]/g, '')
 }
 
 /**

@@ -51,7 +51,7 @@ function sourceOf(node: Node): [source: Node | null | undefined, isType: boolean
     case 'ImportExpression':
       return [node.source, false]
     case 'TSImportType':
-      return [node.argument, true]
+      return [node.source, true]
     default:
       return undefined
   }

@@ -79,7 +79,7 @@ async function takeStep(turn: Turn): Promise<Success[]> {
   const problems = await Promise.all([
     openings(world),
     decisionProblems(world, status),
-    backupProblems(world, await world.clients.head()),
+    world.clients.head().then((head) => backupProblems(world, head)),
     logProblems(world),
     ...membersOf(model).map((host) => hostProblems(world, host, beganMs)),
   ])

@@ -25,7 +25,7 @@ export async function joiningUpgrade(
   // `translated` has the settings under their names in that release. `applied` is the inventory as it was last applied.
   const [{ cluster: translated }, { cluster: applied }] = await Promise.all([
     withRelease(session, version),
-    appliedCluster(session.cluster, await session.state.openPki()),
+    session.state.openPki().then((store) => appliedCluster(session.cluster, store)),
   ])
   // If `binaries` is a local file or directory, it may have only the new release by now, so use the last applied value.
   const { binaries } = version !== session.cluster.version && applied.version === version ? applied : session.cluster

@@ -89,7 +89,7 @@ async function ask(socketPath: string, request: Buffer): Promise<Buffer> {
   const { promise, resolve, reject } = Promise.withResolvers<Buffer>()
   const timer = setTimeout(() => reject(new Error(`no answer within ${answerTimeoutMs / 1000} s`)), answerTimeoutMs)
   let answer = Buffer.alloc(0)
-  socket.on('data', (chunk) => {
+  socket.on('data', (chunk: Buffer) => {
     answer = Buffer.concat([answer, chunk])
     const length = answer.length < 4 ? 0 : answer.readUInt32BE(0)
     if (length > maxAnswerBytes) reject(notAnAgent())

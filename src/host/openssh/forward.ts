@@ -60,6 +60,7 @@ export function duplexOf(child: ChildProcessWithoutNullStreams): Duplex {
       done()
     },
   })
+  // @ts-expect-error -- @types/node lacks this documented form, with the streams of Node.
   const socket = Duplex.from({ readable: child.stdout, writable })
   socket.allowHalfOpen = false
   socket.on('error', () => {})

@@ -32,6 +32,7 @@ export async function throughCommand(
     child.once('close', (code) => resolve({ isMissing: code === 126 || code === 127, text: `exit code ${code}` }))
   })
   for (const stream of [stdin, lifeline]) stream.on('error', () => {})
+  // @ts-expect-error -- @types/node lacks this documented form, with the streams of Node.
   const socket = Duplex.from({ readable: stdout, writable: stdin })
   socket.on('error', () => {})
   socket.once('close', () => lifeline.destroy())

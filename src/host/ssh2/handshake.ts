@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 
-import type { Algorithms, Client as SshClient } from 'ssh2'
+import type { Algorithms, KexAlgorithm, Client as SshClient } from 'ssh2'
 import ssh2 from 'ssh2'
 
 import { hasCurve } from '#base/algorithms.ts'
@@ -107,7 +107,7 @@ export async function handshake(
 const withoutCurve25519: NonNullable<Algorithms['kex']> = {
   append: [],
   prepend: [],
-  remove: ['curve25519-sha256', 'curve25519-sha256@libssh.org'],
+  remove: ['curve25519-sha256', 'curve25519-sha256@libssh.org', 'mlkem768x25519-sha256' as KexAlgorithm],
 }
 
 /**

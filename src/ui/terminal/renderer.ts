@@ -44,7 +44,7 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
       live?.stop()
       live = undefined
       const done = await work()
-      if (!hasRunEnded) live = await startLive(stream, other, () => render(block, false))
+      if (!hasRunEnded) live = startLive(stream, other, () => render(block, false))
       return done
     })
     queue = result.catch(() => {})

@@ -1,4 +1,4 @@
-import { existsSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -7,6 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import manifest from '../../../package.json' with { type: 'json' }
 import type { Architecture } from '../../../packaging/architectures.ts'
+import { downloadNode } from '../../../packaging/node-runtime.ts'
 import { writeTree } from '../../../packaging/tree.ts'
 import { isPackaged } from '../../gate/where-run.ts'
 import { docker } from '../../lab/docker.ts'
@@ -89,9 +90,8 @@ async function builtPackage(pattern: string): Promise<string> {
   throw new Error(`packages/ has no ${pattern} of this program; build it first: npm run package`)
 }
 
-test('the directory tree of all packages runs from any place', async ({ skip }) => {
-  const node = join(repository, 'node_modules/node/node_modules', `node-linux-${architecture}`)
-  if (!existsSync(node)) return skip('npm has installed a Node.js for another system than Linux')
+test('the directory tree of all packages runs from any place', async () => {
+  const node = await downloadNode(architecture, folder)
   await mustRun('npm', ['pack', '--ignore-scripts', '--pack-destination', folder], { cwd: repository })
   const [npmPackage = ''] = globSync(join(folder, '*.tgz'))
   await writeTree(join(folder, 'tree'), { architecture, npmPackage, node })

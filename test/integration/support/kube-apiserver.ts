@@ -23,7 +23,7 @@ export async function startApiserver(host: NodeName, flags: string): Promise<voi
     systemd-run --unit kube-apiserver -p TimeoutStopSec=10 kube-apiserver ${flags.replaceAll('\n', ' ')} \\
       --advertise-address ${address} --token-auth-file /run/tokens --service-account-issuer lab \\
       --service-account-key-file /run/sa.key --service-account-signing-key-file /run/sa.key`
-  await hostOutput(host, script, privateKey.export({ type: 'pkcs8', format: 'pem' }).toString())
+  await hostOutput(host, script, privateKey.export({ type: 'pkcs8', format: 'pem' }))
 }
 
 /** Starts kube-controller-manager beside a kube-apiserver that is ready. */

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { storedSuggestion, suggest } from '#base/suggest.ts'
 
-test('a shell and the reader of records both get the arguments back', () => {
+test('a shell and the reader of records both get the arguments back', async () => {
   const word = fc.string({ unit: fc.constantFrom(...' \'"\\$`;*~#\naä'.split('')) })
   const property = fc.property(fc.array(word), (args) => {
     const line = suggest`exec -- ${args}`
@@ -13,5 +13,5 @@ test('a shell and the reader of records both get the arguments back', () => {
     expect(read.split('\0').slice(3, -1)).toEqual(args)
     expect(storedSuggestion(line)).toEqual(['exec', '--', ...args])
   })
-  fc.assert(property, { numRuns: 40 })
+  await fc.assert(property, { numRuns: 40 })
 })

@@ -101,12 +101,6 @@ test('no chunk uses __dirname, which only CommonJS modules have', () => {
   expect(files.filter((file) => /\b__dirname\b/.test(readFileSync(join(installed, file), 'utf8')))).toEqual([])
 })
 
-test('no regular expression has the same name for two groups: Node.js 22 could not load its chunk', () => {
-  const files = globSync('dist/bundle/**/*.js', { cwd: installed })
-  const repeated = /\(\?<(\w+)>(?:\\.|[^/\\\n])*\(\?<\1>/g
-  expect(files.flatMap((file) => readFileSync(join(installed, file), 'utf8').match(repeated) ?? [])).toEqual([])
-})
-
 test('the SBOM lists the same packages as the licences, with their versions', () => {
   const read = (file: string): string => readFileSync(join(installed, 'dist/bundle', file), 'utf8')
   const { serialNumber, components } = JSON.parse(read('sbom.cdx.json')) as {

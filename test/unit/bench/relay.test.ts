@@ -36,7 +36,7 @@ test('all data arrives in order and is counted', async () => {
   const sent = Buffer.from(Array.from({ length: 1_000_000 }, (_, index) => index % 251))
   client.end(sent)
   const chunks: Buffer[] = []
-  client.on('data', (chunk) => chunks.push(chunk))
+  client.on('data', (chunk: Buffer) => chunks.push(chunk))
   await once(client, 'end')
   expect(Buffer.concat(chunks).equals(sent)).toBe(true)
   expect(relay.passed).toEqual({ sent: sent.length, received: sent.length })

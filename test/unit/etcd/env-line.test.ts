@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { envValues } from '#etcd/settings/env-file.ts'
@@ -32,8 +32,8 @@ test.each(['a\nB=c', 'a\rb', 'a\u0000', 'a\u001b[31m', 'a\u0085b', 'a\u2028b', '
 describe('every other value is read back unchanged', () => {
   const value = fc.string({ unit: 'grapheme', maxLength: 40 }).filter(fitsEnvFile)
 
-  test('by etcd-deploy', () => {
-    fc.assert(
+  test('by etcd-deploy', async () => {
+    await fc.assert(
       fc.property(value, (text) => {
         expect(envValues(envFileLine('A', text))).toEqual({ A: text })
       }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import {
@@ -190,8 +190,8 @@ describe('no output causes an exception', () => {
   ]
   const real = recordedVersions.map((version) => output(version, 'three-status'))
 
-  test('random text and random JSON are accepted', () => {
-    fc.assert(
+  test('random text and random JSON are accepted', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json()), (text) => {
         for (const reader of readers) reader(text)
       }),
@@ -199,8 +199,8 @@ describe('no output causes an exception', () => {
     for (const reader of readers) expect(() => reader('['.repeat(100_000))).not.toThrow()
   })
 
-  test('incomplete output is invalid, and never gives half a cluster', () => {
-    fc.assert(
+  test('incomplete output is invalid, and never gives half a cluster', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom(...real),
         fc.double({ min: 0, max: 1, maxExcluded: true, noNaN: true }),
@@ -212,8 +212,8 @@ describe('no output causes an exception', () => {
     )
   })
 
-  test('output with a changed byte is accepted or invalid', () => {
-    fc.assert(
+  test('output with a changed byte is accepted or invalid', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...real), fc.nat(), fc.string({ minLength: 1, maxLength: 1 }), (text, at, other) => {
         const index = at % text.length
         const changed = text.slice(0, index) + other + text.slice(index + 1)

@@ -1,11 +1,11 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { liveKeys } from '#etcd/snapshot/live-keys.ts'
 
-test('counts keys that were put and not removed later', () => {
+test('counts keys that were put and not removed later', async () => {
   const change = fc.record({ put: fc.boolean(), key: fc.uint8Array({ minLength: 1, maxLength: 2, max: 3 }) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 60 }), (changes) => {
       const keys = liveKeys()
       const there = new Map<string, boolean>()

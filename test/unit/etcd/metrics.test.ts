@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { parseEndpointStatuses, parseMemberList } from '#etcd/etcdctl-output.ts'
@@ -43,13 +43,13 @@ test.each(['', '<html>503</html>', 'process_start_time_seconds 1\n', 'etcd_serve
   },
 )
 
-test('no text causes an exception', () => {
+test('no text causes an exception', async () => {
   const line = fc.tuple(
     fc.constantFrom('etcd_network_active_peers', 'etcd_server_has_leader', 'x'),
     fc.string(),
     fc.string(),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line), (lines) => {
       parseMetrics(lines.map(([name, labels, value]) => `${name}{${labels}} ${value}`).join('\n'))
     }),

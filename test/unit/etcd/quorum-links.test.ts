@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { failuresSurvived, mayRemove, mayTakeDown, neededForLinks, quorumOf, type Voter } from '#etcd/quorum.ts'
@@ -40,9 +40,9 @@ test('a removal needs the links of the others, unless they serve without that me
   expect(mayRemove('a', votersOf('Abc', 'bc')).kind).toBe('refused')
 })
 
-test('a stop is allowed exactly if a majority of the others all reach each other, and status agrees', () => {
+test('a stop is allowed exactly if a majority of the others all reach each other, and status agrees', async () => {
   const link = fc.tuple(fc.nat(6), fc.nat(6))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 3, max: 7 }), fc.array(link, { maxLength: 8 }), (size, links) => {
       const names = 'abcdefg'.slice(0, size)
       const cuts = links.filter(([from, to]) => from !== to && Math.max(from, to) < size)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import {
@@ -31,8 +31,8 @@ describe('the quorum check', () => {
     expect(quorumOf(count)).toBe(quorum)
   })
 
-  test('allows a stop of a voter that may be voting only if a majority of all voters stays healthy', () => {
-    fc.assert(
+  test('allows a stop of a voter that may be voting only if a majority of all voters stays healthy', async () => {
+    await fc.assert(
       fc.property(voters, fc.nat(8), (all, index) => {
         const chosen = all[index % all.length] as Voter
         const verdict = mayTakeDown(chosen.name, all)
@@ -43,8 +43,8 @@ describe('the quorum check', () => {
     )
   })
 
-  test('leaves a healthy majority after several stops in any order', () => {
-    fc.assert(
+  test('leaves a healthy majority after several stops in any order', async () => {
+    await fc.assert(
       fc.property(voters, fc.array(fc.nat(8), { maxLength: 20 }), (all, order) => {
         let now = all
         for (const index of order) {
@@ -57,8 +57,8 @@ describe('the quorum check', () => {
     )
   })
 
-  test('ignores learners, which can always be stopped', () => {
-    fc.assert(
+  test('ignores learners, which can always be stopped', async () => {
+    await fc.assert(
       fc.property(voters, fc.nat(8), fc.array(fc.string(), { maxLength: 3 }), (all, index, names) => {
         const learners = names.map((name) => `learner ${name}`)
         const { name } = all[index % all.length] as Voter
@@ -68,8 +68,8 @@ describe('the quorum check', () => {
     )
   })
 
-  test('returns none-to-spare only if the cluster is too small to stop any voter', () => {
-    fc.assert(
+  test('returns none-to-spare only if the cluster is too small to stop any voter', async () => {
+    await fc.assert(
       fc.property(voters, fc.nat(8), (all, index) => {
         const chosen = all[index % all.length] as Voter
         const verdict = mayTakeDown(chosen.name, all)
@@ -110,8 +110,8 @@ describe('the quorum check', () => {
 })
 
 describe('adding and removing members', () => {
-  test('an add requires a healthy majority of the larger cluster, except for the second member', () => {
-    fc.assert(
+  test('an add requires a healthy majority of the larger cluster, except for the second member', async () => {
+    await fc.assert(
       fc.property(voters, (all) => {
         const healthy = all.filter((voter) => voter.health === 'healthy').length
         const expected = all.length === 1 ? healthy === 1 : healthy * 2 > all.length + 1
@@ -120,8 +120,8 @@ describe('adding and removing members', () => {
     )
   })
 
-  test('a removal requires a healthy majority of the remaining members, so the last one cannot be removed', () => {
-    fc.assert(
+  test('a removal requires a healthy majority of the remaining members, so the last one cannot be removed', async () => {
+    await fc.assert(
       fc.property(voters, fc.nat(8), (all, index) => {
         const { name } = all[index % all.length] as Voter
         const others = all.filter((voter) => voter.name !== name)

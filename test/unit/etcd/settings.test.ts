@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { flags } from '#etcd/releases/flags.ts'
@@ -334,10 +334,10 @@ test('the order of settings in the inventory does not matter', () => {
   )
 })
 
-test('each setting has a value or a problem, and never causes an exception', () => {
+test('each setting has a value or a problem, and never causes an exception', async () => {
   const name = fc.oneof(fc.constantFrom(...Object.keys(flags)), fc.string())
   const version = fc.constantFrom('3.3.25', '3.4.23', '3.5.16', '3.6.18', '3.7.5', '3.9.0')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.dictionary(name, fc.anything()), version, (settings, at) => {
       const { values, problems } = checkSettings(settings, at)
       for (const [key, value] of Object.entries(settings)) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
@@ -202,7 +202,7 @@ test.each<[string, Buffer, RegExp]>([
   expect(() => contents(file)).toThrow(message)
 })
 
-test('changed bytes are either reported or give other values, and never make the reader slow', () => {
+test('changed bytes are either reported or give other values, and never make the reader slow', async () => {
   const items = Array.from({ length: 40 }, (_, main): [Buffer, Buffer] => [
     revisionKey(main),
     keyValue(`k${main}`, Buffer.alloc(300, main)),
@@ -213,7 +213,7 @@ test('changed bytes are either reported or give other values, and never make the
   })
   const change = fc.record({ at: fc.nat(pristine.length - 1), to: fc.constantFrom(0, 1, 2, 0x7f, 0xff) })
   const cpuMs = cpuStopwatch()
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { minLength: 1, maxLength: 8 }), (changes) => {
       const file = Buffer.from(pristine)
       for (const { at, to } of changes) file.writeUInt8(to, at)

@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { snapshotSum } from '#etcd/snapshot/snapshot-sum.ts'
@@ -16,20 +16,20 @@ function judged(bytes: Buffer, cuts: readonly number[] = []) {
   return snapshotSum((buffer, position) => void bytes.copy(buffer, 0, position), sizes)
 }
 
-test('a valid snapshot is accepted however it grows, with the SHA-256 of the file', () => {
+test('a valid snapshot is accepted however it grows, with the SHA-256 of the file', async () => {
   const whole = snapshot(3)
   const sha256 = createHash('sha256').update(whole).digest('hex')
   const sha256WithSum = createHash('sha256').update(whole).update(sha256, 'hex').digest('hex')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.nat(whole.length), { maxLength: 40 }), (cuts) => {
       expect(judged(whole, cuts)).toEqual({ sha256, sha256WithSum, sizeBytes: whole.length })
     }),
   )
 })
 
-test('one changed bit is found anywhere', () => {
+test('one changed bit is found anywhere', async () => {
   const whole = snapshot(1)
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(whole.length - 1), fc.integer({ min: 0, max: 7 }), (at, bit) => {
       const broken = Buffer.from(whole)
       broken.writeUInt8(broken.readUInt8(at) ^ (1 << bit), at)

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Writable } from 'node:stream'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
@@ -67,7 +67,7 @@ describe('the answer of a host', () => {
         .map((text) => Buffer.from(text)),
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(piece, { maxLength: 25 }), async (pieces) => {
+      fc.property(fc.array(piece, { maxLength: 25 }), async (pieces) => {
         const answer = (nonce: string) =>
           pieces.map((bytes) => Buffer.from(bytes.toString('latin1').replaceAll('NONCE', nonce), 'latin1'))
         const lines: number[] = []
@@ -131,7 +131,7 @@ it('a man in the middle with another host key receives no user name, key or pass
 
 it('random answers of an agent do no harm', async () => {
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(
         fc.uint8Array({ maxLength: 200 }),
         // The right length and type, then random bytes
@@ -166,7 +166,7 @@ it('random content of a key file does no harm', async () => {
   const file = join(folder, 'key')
   const target = sshTarget({ key: [file], passphrase: { from: 'env', name: 'X' } })
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.oneof(
         cut,
         changed,

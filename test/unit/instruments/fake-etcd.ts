@@ -114,7 +114,7 @@ export async function fakeEtcd(faults: Faults): Promise<FakeEtcd> {
 
   const servers = ['node1', 'node2', 'node3'].map((name) => {
     const server = createServer()
-    server.on('stream', (stream, headers) => {
+    server.on('stream', (stream: ServerHttp2Stream, headers) => {
       void serve(stream, async (request) => answer(name, headers[':path'] ?? '', request))
     })
     return { name, server: server.listen(0, '127.0.0.1') }

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { conflictIn } from '../../instruments/linearizable.ts'
@@ -89,14 +89,14 @@ describe('invalid histories', () => {
 })
 
 describe('the result equals that of a search through all orders', () => {
-  const verdicts = (histories: fc.Arbitrary<Access[]>) => {
+  const verdicts = async (histories: fc.Arbitrary<Access[]>) => {
     const seen = { sound: 0, broken: 0 }
     const agrees = fc.property(histories, (accesses) => {
       const sound = hasOrder(accesses)
       seen[sound ? 'sound' : 'broken']++
       expect(conflictIn(accesses) === undefined).toBe(sound)
     })
-    fc.assert(agrees, { numRuns: 4000 })
+    await fc.assert(agrees, { numRuns: 4000 })
     // Otherwise a generator with only valid or only invalid histories could hide errors.
     expect(Math.min(seen.sound, seen.broken)).toBeGreaterThan(400)
   }
@@ -104,10 +104,10 @@ describe('the result equals that of a search through all orders', () => {
   const moment = fc.nat(9)
   const lengthMs = fc.constantFrom(0, 1, 2, 3, 5, 8, Infinity)
 
-  test('for random accesses', () => {
+  test('for random accesses', async () => {
     const writes = fc.array(fc.record({ beginMs: moment, lengthMs }), { maxLength: 3 })
     const reads = fc.array(fc.record({ beginMs: moment, lengthMs, seq: fc.nat(3) }), { maxLength: 3 })
-    verdicts(
+    await verdicts(
       fc
         .tuple(writes, reads)
         .map(([written, were]) => [
@@ -117,7 +117,7 @@ describe('the result equals that of a search through all orders', () => {
     )
   })
 
-  test('for a correct register, also with one changed answer or end', () => {
+  test('for a correct register, also with one changed answer or end', async () => {
     const step = fc.record({
       type: fc.constantFrom<Access['type']>('write', 'read'),
       at: fc.nat(12),
@@ -125,7 +125,7 @@ describe('the result equals that of a search through all orders', () => {
       after: fc.constantFrom(0, 0, 1, 2, 4, Infinity),
     })
     const change = fc.record({ which: fc.nat(7), seq: fc.nat(4), endMs: fc.nat(12) })
-    verdicts(
+    await verdicts(
       fc.tuple(fc.array(step, { minLength: 2, maxLength: 8 }), fc.option(change)).map(([steps, changed]) => {
         let [held, begun] = [0, 0]
         const accesses = steps

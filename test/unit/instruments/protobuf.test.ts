@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { allBytesOf, bigintOf, bytesOf, decode, encode, numberOf } from '../../instruments/protobuf.ts'
@@ -12,9 +12,9 @@ test('encodes and decodes the documented example', () => {
   expect([numberOf(fields, 1), bytesOf(fields, 2).toString()]).toEqual([150, 'testing'])
 })
 
-test('keeps every 64-bit number, with unsigned IDs and signed revisions', () => {
+test('keeps every 64-bit number, with unsigned IDs and signed revisions', async () => {
   const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
-  fc.assert(
+  await fc.assert(
     fc.property(int64, (value) => {
       const fields = decode(encode([3, value]))
       expect(bigintOf(fields, 3)).toBe(BigInt.asUintN(64, value))

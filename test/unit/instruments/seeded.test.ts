@@ -1,12 +1,12 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { seededRandom, seededSample } from '../../instruments/seeded.ts'
 
 const quiet = () => {}
 
-test('a sample is sorted, has the given size, and contains the first and the last number', () => {
-  fc.assert(
+test('a sample is sorted, has the given size, and contains the first and the last number', async () => {
+  await fc.assert(
     fc.property(fc.nat(200), fc.nat(20), fc.nat(), (n, count, seed) => {
       const sample = seededSample(n, count, seed, quiet)
       expect(sample).toEqual([...new Set(sample)].toSorted((a, b) => a - b))

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { DeployErrors } from '#base/errors.ts'
@@ -91,16 +91,16 @@ const words = fc.constantFrom(
   '__proto__',
 )
 
-test('any value is resolved or rejected, never an exception', () => {
-  fc.assert(fc.property(fc.oneof(anything, fc.jsonValue()), isResolvedOrRefused))
+test('any value is resolved or rejected, never an exception', async () => {
+  await fc.assert(fc.property(fc.oneof(anything, fc.jsonValue()), isResolvedOrRefused))
 })
 
-test('any change of a complete inventory is resolved or rejected, never an exception', () => {
+test('any change of a complete inventory is resolved or rejected, never an exception', async () => {
   expect(() => resolved(whole)).not.toThrow()
   const path = fc.constantFrom(...pathsIn(whole))
   const value = fc.oneof(words, fc.integer(), fc.string(), anything)
   const changes = fc.array(fc.tuple(path, value, fc.string()), { minLength: 1, maxLength: 4 })
-  fc.assert(
+  await fc.assert(
     fc.property(changes, (all) =>
       isResolvedOrRefused(
         all.reduce((inventory, [at, put, key]) => changed(inventory, at, put, key), whole as unknown),

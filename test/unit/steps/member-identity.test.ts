@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { mayTakeDown, quorumOf } from '#etcd/quorum.ts'
@@ -11,8 +11,8 @@ const seed = testSeed() | 0
 
 const serving = ({ hosts }: World): number => hosts.filter(({ state }) => state === 'serves').length
 
-test('the quorum check never counts a process twice, even with a wrong inventory', () => {
-  fc.assert(
+test('the quorum check never counts a process twice, even with a wrong inventory', async () => {
+  await fc.assert(
     fc.property(worlds, (world) => {
       const healthy = voters(inventoryOf(world), observed(world)).filter(({ health }) => health === 'healthy')
       expect(new Set(healthy.map(({ name }) => name)).size).toBe(healthy.length)
@@ -22,8 +22,8 @@ test('the quorum check never counts a process twice, even with a wrong inventory
   )
 })
 
-test('the quorum check always leaves a healthy majority, even with a wrong inventory', () => {
-  fc.assert(
+test('the quorum check always leaves a healthy majority, even with a wrong inventory', async () => {
+  await fc.assert(
     fc.property(worlds, (world) => {
       if (!world.isListed || serving(world) < quorumOf(world.hosts.length)) return
       const [of, state] = [inventoryOf(world), observed(world)]
@@ -37,8 +37,8 @@ test('the quorum check always leaves a healthy majority, even with a wrong inven
   )
 })
 
-test('two nodes never match the same member, even with a wrong inventory', () => {
-  fc.assert(
+test('two nodes never match the same member, even with a wrong inventory', async () => {
+  await fc.assert(
     fc.property(worlds, (world) => {
       const [of, state] = [inventoryOf(world), observed(world)]
       const found = world.nodes.flatMap(({ name }) => memberOfNode(of, name, state) ?? [])

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
@@ -323,8 +323,8 @@ describe('from any mixture of states', () => {
     }),
   )
 
-  test('every plan ends with all members in the desired state, and passes the quorum check', () => {
-    fc.assert(
+  test('every plan ends with all members in the desired state, and passes the quorum check', async () => {
+    await fc.assert(
       fc.property(mixtures, ({ size, faults: chosen, changes }) => {
         const [old, next] = [ofSize(size), ofSize(size, changes ? { settings } : {})]
         const [start, target] = [running(old), running(next)]

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 
 import { nextWave } from '#engine/plan.ts'
@@ -11,8 +11,8 @@ import { bootstrapped, mixtures, ofSize, observedIn, type Mixture } from './quor
 import { harmOf, interrupted, voting, walk } from './quorum-walk.ts'
 
 describe('from any state of 1 to 9 members, every wave that is not refused keeps a majority', () => {
-  test.each(Object.entries(cases))('%s', (_, caseOf) => {
-    fc.assert(
+  test.each(Object.entries(cases))('%s', async (_, caseOf) => {
+    await fc.assert(
       fc.property(mixtures, (mixture) => {
         expect(walk(caseOf(mixture))).toBeUndefined()
       }),
@@ -24,8 +24,8 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
     ['member add', adds('3.6.18')],
     ['member replace', replaces],
     ['member remove', removes],
-  ])('%s', (_, caseOf) => {
-    fc.assert(
+  ])('%s', async (_, caseOf) => {
+    await fc.assert(
       fc.property(mixtures, (mixture) => {
         const found = caseOf(mixture)
         if (found !== 'refused') expect(walk(found)).toBeUndefined()
@@ -34,8 +34,8 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
     )
   })
 
-  test('member add without learners (3.3), except to a single member, which always loses its quorum until the second one runs', () => {
-    fc.assert(
+  test('member add without learners (3.3), except to a single member, which always loses its quorum until the second one runs', async () => {
+    await fc.assert(
       fc.property(mixtures, (mixture) => {
         const found = adds('3.3.25')(mixture)
         if (found === 'refused' || voting(found.from).size === 1) return
@@ -47,8 +47,8 @@ describe('from any state of 1 to 9 members, every wave that is not refused keeps
 
   test.each(Object.entries(cases).filter(([name]) => !name.startsWith('stop')))(
     '%s with --allow-downtime stops only members that the flag allows',
-    (_, caseOf) => {
-      fc.assert(
+    async (_, caseOf) => {
+      await fc.assert(
         fc.property(mixtures, (mixture) => {
           expect(walk(caseOf(mixture), true)).toBeUndefined()
         }),

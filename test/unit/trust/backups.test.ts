@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
@@ -118,7 +118,7 @@ describe('the list of backups on a host', () => {
     for (const flood of ['\r', '/', '=', '\ninfo=']) expect(listed(flood.repeat(300_000)).backups).toHaveLength(1)
   })
 
-  test('returns only narrow values for any output', () => {
+  test('returns only narrow values for any output', async () => {
     const text = fc.oneof(fc.string({ unit: 'binary' }), fc.string(), fc.constantFrom(...values), fc.nat().map(String))
     const line = fc.tuple(fc.constantFrom(...fields, 'info'), text).map((pair) => pair.join('='))
     const path = fc.oneof(
@@ -126,7 +126,7 @@ describe('the list of backups on a host', () => {
       text.map((end) => `ab/${name}${end}`),
       text.map((id) => `${id}/${name}`),
     )
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), path, (lines, given) =>
         listed(lines.join('\n'), given).backups.forEach(expectNarrow),
       ),
@@ -215,10 +215,10 @@ describe('the answers around a download', () => {
     (output) => expect(() => parseStatus(output)).toThrow('no hash or revision'),
   )
 
-  test('any text gives narrow values or none', () => {
+  test('any text gives narrow values or none', async () => {
     const start = fc.constantFrom('', 'snapshot ', 'snapshot 1 failed ', '1 2 ', `1 2 ${data}/member.1`)
-    fc.assert(
-      fc.property(start, fc.string({ unit: 'binary-ascii' }), fc.constantFrom('', '/snap/db'), (...parts) => {
+    await fc.assert(
+      fc.property(fc.tuple(start, fc.string({ unit: 'binary-ascii' }), fc.constantFrom('', '/snap/db')), (parts) => {
         const { sizeBytes = 0, notRead = '' } = parseHeader(parts.join('')) ?? {}
         expect(`${sizeBytes} ${notRead}`).toMatch(/^\d{1,15} \P{Cc}*$/u)
         const { path = known } = parseHostFile(parts.join(''), known, data) ?? {}

@@ -140,7 +140,7 @@ test.each<[string, object, (text: string) => unknown]>([
 const sections =
   'clock system names addresses sources unit process environment stat sums text data log space restricted links sudo-path listening others holders drop-ins environment-files manager packages'
 
-test('no line in any section of the probe makes its parser throw', () => {
+test('no line in any section of the probe makes its parser throw', async () => {
   const odd = fc.constantFrom(
     '0: zz:1 a',
     `0: ${'F'.repeat(40)}:1`,
@@ -149,7 +149,7 @@ test('no line in any section of the probe makes its parser throw', () => {
     'a|constructor|1|a|a|1|1',
     '1e30',
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...sections.split(' ')), fc.oneof(odd, anyText), (section, text) => {
       const on = probed(section, text)
       if (on !== undefined) sourcesTowards(on, ['10.0.0.2'])

@@ -154,9 +154,9 @@ test('deeply nested records are cut off', () => {
   expectHarmless(parseHostRecord(of, `${'{"name":"adopt","beneath":'.repeat(20_000)}null${'}'.repeat(20_000)}`))
 })
 
-test('any text or JSON value in any place of a record gives a harmless claim', () => {
+test('any text or JSON value in any place of a record gives a harmless claim', async () => {
   const record = fc.constantFrom(...records).map(([name, args]) => stored(name, args))
-  fc.assert(
+  await fc.assert(
     fc.property(record, fc.oneof(anyText, fc.jsonValue()), fc.nat(), (valid, value, place) => {
       const all = plantedEverywhere(valid, value)
       expectHarmless(read(all[place % all.length]))

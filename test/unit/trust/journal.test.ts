@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { gzipSync } from 'node:zlib'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import type { KeyEvent } from '#etcd/kv/model.ts'
@@ -133,9 +133,9 @@ const damaged = (text: string) =>
     .array(fc.tuple(fc.nat(text.length), fc.nat(8), odd), { maxLength: 3 })
     .map((edits) => edits.reduce((now, [at, length, other]) => now.slice(0, at) + other + now.slice(at + length), text))
 
-test('any listing gives plain names, whole numbers and valid dates', () => {
+test('any listing gives plain names, whole numbers and valid dates', async () => {
   const listing = `clock 1700000000000\nfailed why\nbackup a 5\ncopied a 7\nsegment 10 ${name}\n`
-  fc.assert(
+  await fc.assert(
     fc.property(damaged(listing), (text) => {
       const { segments, backups, copiedS, failed = '' } = parseListing('node1', text, 1_800_000_000_000)
       const numbers = segments.flatMap(({ after, last, fromMs, toMs, sizeBytes }) => [
@@ -160,7 +160,7 @@ test('any listing gives plain names, whole numbers and valid dates', () => {
 test('any contents are either broken, or events that can be stored', async () => {
   const contents = `#lease ${sum} 60\n${line(`${put},"value":"YQ==","lease":7587890000000000001`, '"key":"Yg==","mod_revision":3')}#mark 1 3\n`
   await fc.assert(
-    fc.asyncProperty(damaged(contents), async (text) => {
+    fc.property(damaged(contents), async (text) => {
       const outcome = await eventsOf(packed(text)).then(
         (batches) => batches.map(changeRecords),
         (error: unknown) => error,
@@ -174,7 +174,7 @@ test('any contents are either broken, or events that can be stored', async () =>
 test('a long line gives all its events, and never a part of a revision', async () => {
   const revision = fc.array(fc.nat(60_000), { minLength: 1, maxLength: 4 })
   await fc.assert(
-    fc.asyncProperty(fc.array(revision, { minLength: 1, maxLength: 12 }), async (revisions) => {
+    fc.property(fc.array(revision, { minLength: 1, maxLength: 12 }), async (revisions) => {
       const sent = revisions.flatMap((sizes, index) => sizes.map((size) => [index + 2, 3 * size] as const))
       const printed = sent.map(
         ([number, size]) => `"key":"YQ==","mod_revision":${number},"version":1,"value":"${'A'.repeat((4 * size) / 3)}"`,

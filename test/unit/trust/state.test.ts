@@ -4,18 +4,7 @@ import { join, normalize } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { gzipSync } from 'node:zlib'
 
-import {
-  array,
-  assert,
-  asyncProperty,
-  constantFrom,
-  jsonValue,
-  nat,
-  oneof,
-  property,
-  string,
-  uint8Array,
-} from 'fast-check'
+import { array, assert, constantFrom, jsonValue, nat, oneof, property, string, uint8Array } from 'fast-check'
 import { pack } from 'tar-stream'
 import { beforeAll, describe, expect, test } from 'vitest'
 
@@ -108,7 +97,7 @@ describe('before the authentication', () => {
   })
 
   test('no changed, cut or extended file opens', async () => {
-    const changed = asyncProperty(nat(), nat(40), uint8Array({ maxLength: 40 }), async (place, cut, bytes) => {
+    const changed = property(nat(), nat(40), uint8Array({ maxLength: 40 }), async (place, cut, bytes) => {
       const at = place % good.length
       const file = Buffer.concat([good.subarray(0, at), bytes, good.subarray(at + cut)])
       if (!file.equals(good)) expect(await vault.open(file)).toMatch(/^(locked|damaged)$/)
@@ -116,7 +105,7 @@ describe('before the authentication', () => {
     await assert(changed, { seed: testSeed(), numRuns: runs(200) })
   })
 
-  test('no answer of a host becomes an ID or a path of another form', () => {
+  test('no answer of a host becomes an ID or a path of another form', async () => {
     const pieces = constantFrom('/var/lib/etcd-deploy/', 'etcd.shared/', 'prod', '.age', '../', '\n', entry.id)
     const texts = array(oneof(pieces, string({ unit: 'binary', maxLength: 3 })), { maxLength: 8 })
     const narrow = property(texts, (parts) => {
@@ -124,7 +113,7 @@ describe('before the authentication', () => {
       for (const path of sharedStatesIn(`/var/lib/etcd-deploy/etcd.shared/${parts.join('')}.age`))
         expect(path).toMatch(/^\/var\/lib\/etcd-deploy(\/\w[\w.-]+){2}$/)
     })
-    assert(narrow, { seed: testSeed(), numRuns: runs(1000) })
+    await assert(narrow, { seed: testSeed(), numRuns: runs(1000) })
   })
 })
 
@@ -193,7 +182,7 @@ describe('after the authentication', () => {
     )
     const keys = constantFrom(...Object.keys(manifest).slice(1), 'identity', 'id', 'files', 'unknown')
     let opened = 0
-    const harmless = asyncProperty(
+    const harmless = property(
       keys,
       jsonValue(),
       constantFrom('inventory', 'pki/prod'),

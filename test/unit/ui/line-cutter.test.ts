@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { lineCutter } from '#ui/line-cutter.ts'
@@ -22,9 +22,9 @@ test.each([
   expect(cutAll(Buffer.from(text))).toEqual(lines)
 })
 
-test('the lines and characters do not depend on where the chunks end', () => {
+test('the lines and characters do not depend on where the chunks end', async () => {
   const piece = fc.constantFrom('a', 'ä', '🎉', '\n', '\r', '\r\n', '\t', 'line')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { maxLength: 30 }), fc.array(fc.nat(100), { maxLength: 10 }), (pieces, cuts) => {
       const bytes = Buffer.from(pieces.join(''))
       expect(cutAll(bytes, cuts)).toEqual(cutAll(bytes))

@@ -73,7 +73,7 @@ export async function makeTokenKey(
 ): Promise<string> {
   const { privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   // etcd 3.4 reads no PKCS#8.
-  const pem = privateKey.export({ type: 'sec1', format: 'pem' }).toString()
+  const pem = privateKey.export({ type: 'sec1', format: 'pem' })
   const earlier = [...new Set([...knownIds(store), ...idsOnHosts(cluster, observed)])]
   await storedTokenKey.write(store, { cluster: clusterToken, pem, earlier })
   return pem

@@ -155,7 +155,7 @@ interface ClientFiles {
 }
 
 /** Returns the paths of the files that `certs export` writes into `folder`, which may be on another machine. */
-export function exportedFilePaths(
+function exportedFilePaths(
   { tls }: Cluster,
   store: PkiStore,
   folder: string,

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 
 import type { KvClient } from '#etcd/kv/client.ts'
@@ -66,7 +66,7 @@ test.for(releases)(
     const [kv, hosts] = [clientOf(etcd), [await localHost(etcd, 'node-1'), await localHost(etcd, 'node-2')]]
     // Each release gets another history.
     const seed = (fc.readConfigureGlobal().seed ?? 1) + Number(version.split('.')[1])
-    const rounds = fc.sample(round, { seed, numRuns: 4, unbiased: true })
+    const rounds = await fc.sample(fc.noBias(round), { seed, numRuns: 4 })
     const truth = new Map<number, KeyValue[]>()
     const backups = [await hosts[0]!.backUp()]
     for (const [index, { actions, compacts }] of rounds.entries()) {

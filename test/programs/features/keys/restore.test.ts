@@ -2,7 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
@@ -105,7 +105,7 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
       { weight: 1, arbitrary: key.map((prefix): Write => ({ type: 'delete', ...prefixRange(prefix) })) },
     )
     await fc.assert(
-      fc.asyncProperty(fc.array(change), fc.array(change), async (early, late) => {
+      fc.property(fc.array(change), fc.array(change), async (early, late) => {
         for (const each of early) await kv.txn({ writes: [each] })
         const [{ revision }, past] = [await kv.head(), await readContents(kv, 'any/')]
         for (const each of late) await kv.txn({ writes: [each] })

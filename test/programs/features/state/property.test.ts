@@ -1,4 +1,4 @@
-import { assert, asyncProperty, array, constantFrom, integer, option, record, subarray } from 'fast-check'
+import { assert, property, array, constantFrom, integer, option, record, subarray } from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
@@ -25,7 +25,7 @@ const step = record({
 
 test('whichever hosts are away and wherever controllers crash, no host is rolled back, and nothing that was stored is lost', async () => {
   const seen = { forks: 0, crashes: 0 }
-  const property = asyncProperty(array(step, { minLength: 4, maxLength: 8 }), async (steps) => {
+  const holds = property(array(step, { minLength: 4, maxLength: 8 }), async (steps) => {
     const { ana, ben, disks } = await twoControllers()
     const controllers = [ana, ben]
     const stored = { issued: [] as string[], revoked: [] as string[] }
@@ -68,7 +68,7 @@ test('whichever hosts are away and wherever controllers crash, no host is rolled
     expect(readCrl(store.crl()).revoked.map(({ serial }) => serial)).toEqual(expect.arrayContaining(stored.revoked))
     expect(new Set([...disks.values()].map(digestOf)).size).toBe(1)
   })
-  await assert(property, { seed: testSeed(), numRuns: 25, endOnFailure: true })
+  await assert(holds, { seed: testSeed(), numRuns: 25, endOnFailure: true })
   expect(Math.min(seen.forks, seen.crashes), 'the steps have led to forks and to crashes').toBeGreaterThan(0)
 })
 

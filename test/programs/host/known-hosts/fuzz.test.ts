@@ -3,7 +3,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
@@ -15,14 +15,14 @@ import { sshTarget } from '../../../unit/host/target.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'fuzz-'))
 
-it.skipIf(!isInstalled('ssh-keygen'))('patterns match the same names as in OpenSSH', () => {
+it.skipIf(!isInstalled('ssh-keygen'))('patterns match the same names as in OpenSSH', async () => {
   const word = fc.array(fc.constantFrom('a', 'b', '.', '*', '?', '**'), { minLength: 1, maxLength: 6 })
   const pattern = fc.tuple(fc.boolean(), word).map(([no, letters]) => `${no ? '!' : ''}${letters.join('')}`)
   const name = fc
     .array(fc.constantFrom('a', 'b', '.'), { minLength: 1, maxLength: 6 })
     .map((letters) => letters.join(''))
   const file = join(folder, 'known_hosts')
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(pattern, { minLength: 1, maxLength: 3 }), name, (patterns, host) => {
       const text = line(patterns.join(','), ed25519)
       writeFileSync(file, text)
@@ -82,7 +82,7 @@ it.skipIf(!isInstalled('ssh'))(
       fc.string({ minLength: 1, maxLength: 12 }),
     )
     await fc.assert(
-      fc.asyncProperty(text, host, async (config, name) => {
+      fc.property(text, host, async (config, name) => {
         writeFileSync(file, config)
         const target = sshTarget({
           host: name,

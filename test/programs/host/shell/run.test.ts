@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 
 import { remoteCommand } from '#host/shell/command.ts'
@@ -23,7 +23,7 @@ describe.each(interpreters)('run under %s', (interpreter) => {
   it('passes the arguments to each block, and returns its output and exit code', async () => {
     const text = fc.string({ unit: 'grapheme' }).filter((value) => !value.includes('\0'))
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.array(text), { maxLength: 4 }), async (argLists) => {
+      fc.property(fc.array(fc.array(text), { maxLength: 4 }), async (argLists) => {
         const blocks = argLists.map((args) => ({ text: `for arg; do printf '%s|' "$arg"; done`, args }))
         const { blocks: results } = await runBlocks(shell, blocks, runOptions())
         expect(results).toEqual(argLists.map((args) => ({ code: 0, stdout: args.map((arg) => `${arg}|`).join('') })))

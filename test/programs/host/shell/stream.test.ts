@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { describe, expect, it, vi } from 'vitest'
 
 import type { StreamEnd, StreamOptions } from '#host/host.ts'
@@ -49,7 +49,7 @@ describe.each(interpreters)('a command under %s', (interpreter) => {
   it('receives exactly these words, with any characters', async () => {
     const word = fc.string({ unit: 'grapheme' }).filter((value) => !value.includes('\0'))
     await fc.assert(
-      fc.asyncProperty(fc.array(word, { maxLength: 4 }), async (words) => {
+      fc.property(fc.array(word, { maxLength: 4 }), async (words) => {
         const { end, stdout } = await runCommand(shell, ['printf', '%s|', ...words])
         expect(end).toEqual(exit(0))
         expect(stdout.toString()).toBe(words.length === 0 ? '|' : words.map((each) => `${each}|`).join(''))

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 
 import type { RunEvent } from '#engine/events.ts'
+import type { UnmanagedMember } from '#etcd/found-member.ts'
 import { editMoves } from '#features/addresses/edit-inventory.ts'
 import { loadInventory } from '#inventory/load.ts'
 import type { Endpoints, Node } from '#inventory/model.ts'
@@ -58,7 +59,7 @@ test('the rest of the old addresses is replaced after a partial edit by hand', a
 })
 
 test('the edited cluster still knows the members that another tool runs', async () => {
-  const found = { pid: 7 } as never
+  const found = { pid: 7 } as unknown as UnmanagedMember
   expect(await edited(`{ address: '10.0.0.2' }`, { found })).toMatchObject({ outcome: 'edited', found })
 })
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
@@ -15,8 +15,8 @@ const bytes = fc
   )
   .map((each) => Buffer.from(each))
 
-test('the text of any key or value has no control characters, and names the same bytes', () => {
-  fc.assert(
+test('the text of any key or value has no control characters, and names the same bytes', async () => {
+  await fc.assert(
     fc.property(bytes, (key) => {
       expect(keyText(key)).not.toMatch(/\p{C}|^ | $/u)
       expect(valueText(key).replaceAll(/[\n\t]/g, '')).not.toMatch(/\p{C}/u)

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 
 import { knownHostName, matchesHost, parseKnownHosts } from '#host/known-hosts/entries.ts'
@@ -30,8 +30,8 @@ const piece = fc.constantFrom(
   '\0',
 )
 
-it('random content of known_hosts does no harm', () => {
-  fc.assert(
+it('random content of known_hosts does no harm', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.oneof({ weight: 5, arbitrary: piece }, fc.string())), fc.string(), (pieces, host) => {
       const text = pieces.join('')
       for (const known of parseKnownHosts(text, 'f')) {

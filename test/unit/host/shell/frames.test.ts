@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, it } from 'vitest'
 
 import { frameParser } from '#host/shell/frames.ts'
@@ -21,7 +21,7 @@ function parse(chunks: Buffer[]): Piece[] {
   return pieces
 }
 
-it('finds marks and exact data wherever the chunks end', () => {
+it('finds marks and exact data wherever the chunks end', async () => {
   // The difficult case is data that contains the beginning of the nonce
   const data = fc
     .array(fc.oneof(fc.constantFrom('\n', nonce.slice(0, 5), nonce.slice(0, -1), nonce, 'ä', '0'), fc.string()), {
@@ -30,7 +30,7 @@ it('finds marks and exact data wherever the chunks end', () => {
     .map((parts) => Buffer.from(parts.join('')).toString('latin1'))
     .filter((text) => text !== '' && !`${text}${nonce}`.slice(0, -1).includes(nonce) && !text.includes(`${nonce} `))
   const mark = fc.array(fc.stringMatching(/^[a-z0-9]+$/), { minLength: 1, maxLength: 3 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(data, mark)), fc.array(fc.nat(2000)), (pieces, cuts) => {
       const stream = Buffer.from(
         pieces.map(([text, words]) => `${text}${nonce} ${words.join(' ')}\n`).join(''),

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 
 export type Tree = string | number | Tree[] | { [key: string]: Tree }
 

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { editInventory, type InventoryEdit } from '#inventory/source/edit.ts'
@@ -11,8 +11,8 @@ const news = fc.array(
   { maxLength: 4 },
 )
 
-test('the edited source has the new values in any style', () => {
-  fc.assert(
+test('the edited source has the new values in any style', async () => {
+  await fc.assert(
     fc.property(root, file, fc.array(fc.boolean()), news, (value, written, which, added) => {
       const { leaves, objects } = placesIn(value)
       const changes = leaves

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import type { Cluster } from '#inventory/model.ts'
@@ -185,8 +185,8 @@ const cases = fc.oneof(
   })),
 )
 
-test('the edited inventory has the new endpoints, and everything else stays the same', () => {
-  fc.assert(
+test('the edited inventory has the new endpoints, and everything else stays the same', async () => {
+  await fc.assert(
     fc.property(cases, ({ raw, move }) => {
       const before = resolved(raw)
       const after = resolved(applied(raw, moveEdits(raw, move)))
@@ -209,8 +209,8 @@ test('the edited inventory has the new endpoints, and everything else stays the 
   )
 })
 
-test('each edit has an effect and names the current value, and the edited inventory needs no further edits', () => {
-  fc.assert(
+test('each edit has an effect and names the current value, and the edited inventory needs no further edits', async () => {
+  await fc.assert(
     fc.property(cases, ({ raw, move }) => {
       const edits = moveEdits(raw, move)
       const edited = applied(raw, edits)

@@ -1,6 +1,6 @@
 import { runInNewContext } from 'node:vm'
 
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { typeScriptText } from '#inventory/source/print.ts'
@@ -15,8 +15,8 @@ const hostile = fc.oneof(
   fc.constantFrom("'", '\\', "\\'", '\\"', '`${1}`', '\u2028', '\u202e', '\r\n', '*/', '</script>', '\ud800', "'+1+'"),
 )
 
-test('every text keeps its value', () => {
-  fc.assert(
+test('every text keeps its value', async () => {
+  await fc.assert(
     fc.property(fc.array(hostile), (parts) => {
       const text = parts.join('')
       const source = typeScriptText(text)
@@ -26,9 +26,9 @@ test('every text keeps its value', () => {
   )
 })
 
-test('records with any keys, and lists, keep their values', () => {
+test('records with any keys, and lists, keep their values', async () => {
   const value = fc.jsonValue({ depthSize: 'small' })
-  fc.assert(
+  await fc.assert(
     fc.property(value, (each) => {
       expect(read(typeScriptText(each))).toEqual(JSON.parse(JSON.stringify(each)))
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 
 import { removeFromSource } from '#inventory/source/remove.ts'
@@ -80,8 +80,8 @@ test.each([
   expect(removeFromSource(source, ['nodes', 'c'])).toEqual({ kind: 'computed', why: expect.stringContaining(why) })
 })
 
-test('in any style, only the key is removed and nothing is added', () => {
-  fc.assert(
+test('in any style, only the key is removed and nothing is added', async () => {
+  await fc.assert(
     fc.property(root, file, fc.nat(), (value, written, which) => {
       const places = placesIn(value)
       const path = places[which % places.length] as string[]

@@ -45,19 +45,17 @@ function suspectsFromLog(facts: DiagnosisFacts): Suspect[] {
     facts.hosts.some(({ usesPassword }) => usesPassword === true) &&
     signCount(items) < 100 &&
     items.every(({ kind }) => kind === 'slow-answer')
-  return (
-    bursts(loginsIn(facts), 10_000)
-      // At least 20 logins, and two a second.
-      .filter((span) => signCount(span.items) >= Math.max(20, lengthMs(span) / 500) && !mayBeOwnLogins(span))
-      .map((span) => ({
-        span,
-        hosts: hostsOfSigns(span.items),
-        // Another cause can slow logins down too. A storm is likely only if logins are half of the slow requests.
-        certainty: signCount(span.items) >= facts.effects(span).slowRequests / 2 ? 'likely' : 'possible',
-        message: 'a client logged in again and again',
-        evidence: loggedLines(span.items),
-      }))
-  )
+  return bursts(loginsIn(facts), 10_000)
+    // At least 20 logins, and two a second.
+    .filter((span) => signCount(span.items) >= Math.max(20, lengthMs(span) / 500) && !mayBeOwnLogins(span))
+    .map((span) => ({
+      span,
+      hosts: hostsOfSigns(span.items),
+      // Another cause can slow logins down too. A storm is likely only if logins are half of the slow requests.
+      certainty: signCount(span.items) >= facts.effects(span).slowRequests / 2 ? 'likely' : 'possible',
+      message: 'a client logged in again and again',
+      evidence: loggedLines(span.items),
+    }))
 }
 
 function loginsIn(facts: DiagnosisFacts): LoggedSign[] {
