@@ -110,8 +110,6 @@ await build({
           test: among('features/cluster/up.ts', 'index.ts', 'inventory/load.ts', ...ofMostRuns),
           priority: 2,
         },
-        // Commands load these before they connect, and ssh2 must not load before `requireWasmMemory`.
-        { name: 'before-ssh', test: among('host/attempts.ts', 'base/local-network.ts'), priority: 1.5 },
         { name: 'ssh', test: among('host/connect.ts'), priority: 1 },
         { name: 'status', test: among('features/status/command.ts', ...statusSections), priority: 0 },
       ],

@@ -70,9 +70,9 @@ export function nfpmConfig(format: 'deb' | 'rpm', { tree, architecture, about, t
       completion('fish', 'fish/vendor_completions.d/etcd-deploy.fish'),
     ],
     overrides: {
-      deb: { depends: ['libc6 (>= 2.28)', 'libstdc++6'] },
+      deb: { depends: ['libc6 (>= 2.28)', 'libstdc++6', 'libatomic1'] },
       // Names of libraries, because distributions name the packages differently.
-      rpm: { depends: ['libc.so.6(GLIBC_2.28)(64bit)', 'libstdc++.so.6()(64bit)'] },
+      rpm: { depends: ['libc.so.6(GLIBC_2.28)(64bit)', 'libstdc++.so.6()(64bit)', 'libatomic.so.1()(64bit)'] },
     },
   }
 }

@@ -1,4 +1,4 @@
-// Takes a fresh clone to a running TypeScript file. Plain JavaScript that any Node runs, as the dependencies may not be installed yet.
+// Takes a fresh clone to a running TypeScript file. Plain JavaScript, so that an unsuitable Node.js gets a sentence instead of a syntax error.
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -53,7 +53,7 @@ function isInstalled() {
   const installed = join(root, 'node_modules/.package-lock.json')
   if (!existsSync(installed)) return false
   const have = packages(installed)
-  // An npm on an unsuitable Node has installed everything but the compiled parts.
+  // With `--omit=optional`, or on a Node.js that is too old, npm installs everything but the compiled parts.
   if (!Object.keys(have).some((path) => path.startsWith('node_modules/@rolldown/binding-'))) return false
   return Object.entries(packages(join(root, 'package-lock.json')))
     .filter(([path]) => path !== '')

@@ -1,5 +1,4 @@
 import { combineErrors, HostKeyWrong } from '#base/errors.ts'
-import { requireWasmMemory } from '#base/wasm-memory.ts'
 import { commandTraits } from '#engine/command-traits.ts'
 import type { Emit } from '#engine/events.ts'
 import type { Attempts } from '#host/attempts.ts'
@@ -38,7 +37,7 @@ export async function connectToAll(
   connecting: Connecting,
 ): Promise<ReadonlyMap<string, Connection>> {
   const { options, emit, ask, reveal, signal, attempts, onConnection, isAttended = process.stdin.isTTY } = connecting
-  const { connectAll } = await loadSsh()
+  const { connectAll } = await import('#host/connect.ts')
   // Without a terminal, an unknown host key is rejected.
   const mayAccept = options.acceptNewHostKeys === true || process.stdin.isTTY
   const targets = cluster.nodes.map(({ name, ssh }): [NodeName, SshTarget] => [name, ssh])
@@ -170,16 +169,4 @@ export function wrongKeys(connections: ReadonlyMap<string, Connection>): Error |
     each.kind === 'unreachable' && each.error instanceof HostKeyWrong ? [each.error] : [],
   )
   return errors.length > 0 ? combineErrors(errors, `${errors.length} hosts have a changed or revoked key`) : undefined
-}
-
-let isSshLoaded = false
-
-/**
- * Loads the SSH client, and checks that the process's memory limit leaves room for ssh2's WebAssembly. It checks only
- * the first time: once ssh2 has allocated that memory, the check could fail although the limit suffices.
- */
-function loadSsh() {
-  if (!isSshLoaded) requireWasmMemory()
-  isSshLoaded = true
-  return import('#host/connect.ts')
 }

@@ -5,15 +5,11 @@ import { promisify } from 'node:util'
 import { DeployError, exitCode } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import { readText } from '#base/text-file.ts'
-import { requireWasmMemory } from '#base/wasm-memory.ts'
 import { exportHint, importHint, syntaxHint } from './hints.ts'
 
 /** Explains why an inventory, a playbook or a file that it imports could not be loaded, with the line and the fix. */
 export async function loadFailure(file: string, error: unknown, what: 'inventory' | 'playbook'): Promise<DeployError> {
   if (error instanceof DeployError) return error
-  // Node.js removes the types with WebAssembly, which fails with a RangeError if it gets no memory. `requireWasmMemory`
-  // throws a clear error in that case.
-  if (error instanceof RangeError) requireWasmMemory()
   const message = error instanceof Error ? error.message : String(error)
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const facts = { exitCode: exitCode.usage, cause: error }

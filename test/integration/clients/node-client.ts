@@ -4,6 +4,7 @@ import { cachedFolder } from '../../lab/cached-folder.ts'
 import { cache } from '../../lab/folders.ts'
 import { labHost, type NodeName } from '../../lab/lab.ts'
 import { mustRun } from '../../lab/process.ts'
+import { installNode } from './programs.ts'
 
 const release = '1.1.2'
 
@@ -16,6 +17,6 @@ export async function installEtcd3(host: NodeName): Promise<string> {
   })
   const { container } = labHost(host)
   await mustRun('docker', ['cp', directory, `${container}:/var/tmp/node_modules`])
-  await mustRun('docker', ['cp', process.execPath, `${container}:/var/tmp/node`])
-  return 'NODE_PATH=/var/tmp/node_modules /var/tmp/node'
+  await installNode(host)
+  return 'NODE_PATH=/var/tmp/node_modules node'
 }

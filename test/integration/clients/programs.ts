@@ -45,6 +45,12 @@ export async function installPackages(host: NodeName, names: readonly string[]):
   await mustRun('docker', ['exec', container, 'sh', '-ec', script], { timeoutMs: 480_000 })
 }
 
+/** Copies this machine's Node.js to the host, and installs the library that it needs. */
+export async function installNode(host: NodeName): Promise<void> {
+  await installPackages(host, ['libatomic1'])
+  await mustRun('docker', ['cp', '-L', process.execPath, `${labHost(host).container}:/usr/local/bin/node`])
+}
+
 async function download(folder: string, names: readonly string[], installed: string): Promise<string> {
   await writeFile(join(folder, 'status'), installed)
   const apt = [...(await ownApt('bookworm', folder)), '-o', `Dir::State::status=${join(folder, 'status')}`]

@@ -23,7 +23,7 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       steps: {
         'npm run demo': { untried: 'demo.first-lab.test.ts runs it' },
         'npm test': { untried: 'this test is a part of it' },
-        'npm ci && npx node bin/etcd-deploy.js diagnose --from docs/examples/disk-stall.recording': {
+        'npm ci && node bin/etcd-deploy.js diagnose --from docs/examples/disk-stall.recording': {
           untried: 'test/programs/features/diagnose runs it',
         },
         'npm ci && npm pack && npm install -g ./etcd-deploy-*.tgz': {

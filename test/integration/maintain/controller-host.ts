@@ -7,6 +7,7 @@ import { hostOutput, labHost, stateFiles, type NodeName } from '../../lab/lab.ts
 import { mustRun } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
 import { architecture, usualRelease } from '../../lab/releases/versions.ts'
+import { installNode } from '../clients/programs.ts'
 import { fetchTarball } from '../support/site.ts'
 
 /** A space and a percent sign, which units and crontabs must quote. */
@@ -30,8 +31,8 @@ export async function makeController(
   if ('reason' in openssl) throw new Error(openssl.reason)
   writeFileSync(join(scratch, 'inventory.json'), JSON.stringify(inventory))
   await hostOutput(host, `mkdir -p /opt/program/dist '${siteFolder}'`)
+  await installNode(host)
   const copies = [
-    [process.execPath, '/usr/local/bin/node'],
     [join(openssl.folder, 'usr/bin/openssl'), '/usr/bin/openssl'],
     ...['bin', 'package.json', 'dist/bundle'].map((path) => [join(root, path), `/opt/program/${path}`]),
     [await fetchTarball(version), `${siteFolder}/etcd.tar.gz`],

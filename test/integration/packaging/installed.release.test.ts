@@ -15,6 +15,7 @@ import { hostOutput, labHost, labReset, onHost, stateFiles } from '../../lab/lab
 import { mustRun, run } from '../../lab/process.ts'
 import { unpackedPackages } from '../../lab/releases/unpacked.ts'
 import { usualRelease } from '../../lab/releases/versions.ts'
+import { installPackages } from '../clients/programs.ts'
 import { newSite, fetchTarball } from '../support/site.ts'
 
 /** The controller is a host without Node.js, on which the user may not write to the installation. */
@@ -90,14 +91,20 @@ async function builtPackage(pattern: string): Promise<string> {
   throw new Error(`packages/ has no ${pattern} of this program; build it first: npm run package`)
 }
 
-test('the directory tree of all packages runs from any place', async () => {
+test('the directory tree of all packages runs from any place, and names a missing library', async () => {
   const node = await downloadNode(architecture, folder)
   await mustRun('npm', ['pack', '--ignore-scripts', '--pack-destination', folder], { cwd: repository })
   const [npmPackage = ''] = globSync(join(folder, '*.tgz'))
   await writeTree(join(folder, 'tree'), { architecture, npmPackage, node })
   await copyTo(join(folder, 'tree'), '/opt/any place')
   await hostOutput(controller, 'chown -R root: "/opt/any place"')
-  await expectUp("'/opt/any place/bin/etcd-deploy'")
+  const program = "'/opt/any place/bin/etcd-deploy'"
+  expect(await onHost(controller, `${program} --version`)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('apt install libatomic1'),
+  })
+  await installPackages(controller, ['libatomic1'])
+  await expectUp(program)
 })
 
 test('the npm package installs the command and its man page', async () => {
@@ -137,6 +144,7 @@ test('the .deb installs the command', async () => {
   const file = await builtPackage(`*_${architecture === 'x64' ? 'amd64' : 'arm64'}.deb`)
   await copyTo(file, '/opt/etcd-deploy.deb')
   await hostOutput(controller, 'dpkg -i /opt/etcd-deploy.deb')
+  expect(await hostOutput(controller, 'dpkg-deb --field /opt/etcd-deploy.deb Depends')).toContain('libatomic1')
   expect(await hostOutput(controller, 'dpkg -L etcd-deploy')).toContain('/usr/share/man/man1/etcd-deploy-up.1.gz')
   await expectUp('etcd-deploy')
   await hostOutput(controller, 'dpkg -r etcd-deploy && ! test -e /usr/lib/etcd-deploy')
@@ -163,5 +171,7 @@ test('the .rpm installs the command', async ({ skip }) => {
     controller,
     `${env} /opt/rpm/usr/bin/rpm -i --nodeps --dbpath /opt/rpm-database /opt/etcd-deploy.rpm`,
   )
+  const needs = await hostOutput(controller, `${env} /opt/rpm/usr/bin/rpm -qpR /opt/etcd-deploy.rpm`)
+  expect(needs).toContain('libatomic.so.1()(64bit)')
   await expectUp('etcd-deploy')
 })

@@ -14,19 +14,16 @@ import { startUserMachine, type UserMachine } from '../../lab/systems/user-machi
 const timeout = 2_400_000
 const repository = join(import.meta.dirname, '../../..')
 
-describe.for([
-  // The Node of Debian 12 is too old, so its users install another.
-  { suite: 'bookworm', packages: ['git'], hasNode: false },
-  { suite: 'trixie', packages: ['git', 'nodejs', 'npm'], hasNode: true },
-])('$suite', { timeout }, ({ suite, packages, hasNode }) => {
+describe.for(['bookworm', 'trixie'])('%s', { timeout }, (suite) => {
   let machine: UserMachine
   const inClone = (command: string): string => `export TZ=Asia/Kathmandu; cd "a clone" && ${command} 2>&1`
   const containers = async (): Promise<string[]> =>
     (await machine.output('docker ps -a --format "{{.Names}}"')).split('\n').filter(Boolean).toSorted()
 
   beforeAll(async () => {
-    machine = await startUserMachine(suite, packages)
-    if (!hasNode) await installNode(machine)
+    machine = await startUserMachine(suite, ['git', 'libatomic1'])
+    // Debian's own Node.js is too old.
+    await installNode(machine)
     await copyDownloads(machine)
     await machine.output('useradd --create-home --shell /bin/bash ada')
     for (const user of ['root', 'ada'])

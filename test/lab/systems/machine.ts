@@ -81,7 +81,8 @@ async function makeDisk(host: NodeName, system: System, folder: string): Promise
         `this machine runs no programs for ${architecture}: install qemu-user-static and binfmt-support, then run update-binfmts --enable`,
       )
   }
-  const ofMachine = [`linux-image-cloud-${architecture}`, 'tiny-initramfs', 'udev', 'libpam-systemd']
+  // Node.js needs libatomic, on a machine that is a controller.
+  const ofMachine = [`linux-image-cloud-${architecture}`, 'tiny-initramfs', 'udev', 'libpam-systemd', 'libatomic1']
   const tarball = await rootTarball({ ...system, packages: [...packages, ...ofMachine, ...system.packages] })
   const root = join(folder, 'root')
   mkdirSync(root)

@@ -39,24 +39,23 @@ export default defineInventory({ cluster: 'prod', version: '${usualRelease}', no
   expect(JSON.parse(stdout)).toMatchObject({ cluster: 'prod' })
 })
 
+// Node.js reserves about 10 GiB of addresses for each module of WebAssembly, unless the limit has no room for two of them.
 if (process.platform === 'linux')
-  test.each(['ts', 'mjs'])('a limit of virtual memory is named, and the advice helps: inventory.%s', async (type) => {
+  test.each([8, 20])('with %i GB of virtual memory, the program loads TypeScript and connects', async (gigabytes) => {
     let connections = 0
     const host = createServer().on('connection', () => connections++)
     await once(host.listen(0, '127.0.0.1'), 'listening')
     onTestFinished(() => void host.close())
     const ssh = { port: (host.address() as AddressInfo).port, knownHosts: join(installed, 'known_hosts') }
     const inventory = { cluster: 'prod', version: usualRelease, nodes: { a: { address: '127.0.0.1' } }, ssh }
-    const file = join(installed, `limited.${type}`)
+    const file = join(installed, 'limited.ts')
     writeFileSync(file, `export default ${JSON.stringify(inventory)}`)
     const command = [process.execPath, join(installed, 'bin/etcd-deploy.js'), 'exec', '-i', file, 'true']
-    const stderrAfter = (advice = ':'): Promise<string> =>
-      run('sh', ['-c', `ulimit -v 8000000; ${advice}; exec "$@"`, 'sh', ...command], { env: { HOME: installed } })
-        .catch((error: { stderr: string }) => error)
-        .then(({ stderr }) => stderr)
-    const refusal = await stderrAfter()
-    expect(refusal).toContain('ulimit -v')
-    expect(refusal + (await stderrAfter(/export \S+/.exec(refusal)?.[0]))).not.toContain('WebAssembly')
+    const limited = ['-c', `ulimit -v ${gigabytes}000000; exec "$@"`, 'sh', ...command]
+    await expect(run('sh', limited, { env: { HOME: installed } })).rejects.toMatchObject({
+      code: 1,
+      stderr: expect.not.stringContaining('WebAssembly'),
+    })
     expect(connections).toBeGreaterThan(0)
   })
 

@@ -22,7 +22,7 @@ test(
     execFileSync(process.execPath, ['packaging/bundle.ts', join(folder, 'dist/bundle')], { cwd: root })
 
     const line = commandLines('README.md').find(({ text }) => text.includes('diagnose --from'))?.text ?? ''
-    const env = { ...process.env, TZ: 'UTC', NO_COLOR: '1', npm_config_offline: 'true' }
+    const env = { ...process.env, TZ: 'UTC', NO_COLOR: '1' }
     const { status, stdout, stderr } = spawnSync('sh', ['-c', line.replace('npm ci && ', '')], {
       cwd: folder,
       env,
