@@ -107,7 +107,8 @@ export async function handshake(
 const withoutCurve25519: NonNullable<Algorithms['kex']> = {
   append: [],
   prepend: [],
-  remove: ['curve25519-sha256', 'curve25519-sha256@libssh.org', 'mlkem768x25519-sha256' as KexAlgorithm],
+  // The types of ssh2 lack regular expressions, which it accepts here.
+  remove: [/25519/] as unknown as KexAlgorithm[],
 }
 
 /**
