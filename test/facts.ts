@@ -20,10 +20,6 @@ export function worded(wording: RegExp): Facts {
  * 50 is not found in 150, nor /var/lib in /var/lib/etcd.
  */
 export function naming(...values: (string | number)[]): unknown {
-  const patterns = values.map((value) => `(?<![\\w/.-])${escaped(String(value))}(?![\\w/]|[.-]\\w)`)
+  const patterns = values.map((value) => `(?<![\\w/.-])${RegExp.escape(String(value))}(?![\\w/]|[.-]\\w)`)
   return expect.stringMatching(new RegExp(patterns.join('[^]*')))
-}
-
-function escaped(text: string): string {
-  return text.replaceAll(/[$()*+.?[\\\]^{|}]/g, '\\$&')
 }

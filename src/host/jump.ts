@@ -75,8 +75,7 @@ export function jumpRoutes<C extends Connected, Way>(transport: Transport<C, Way
     const lastHop = hops.at(-1)
     if (lastHop === undefined) return { way: transport.direct(name, target), leave: () => {} }
     const key = JSON.stringify(hops)
-    const entry = jumpConnections.get(key) ?? startHopLogin(lastHop, hops.slice(0, -1), options)
-    jumpConnections.set(key, entry)
+    const entry = jumpConnections.getOrInsertComputed(key, () => startHopLogin(lastHop, hops.slice(0, -1), options))
     entry.users++
     const release = once(() => {
       if (--entry.users > 0) return

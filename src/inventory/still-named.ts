@@ -30,6 +30,6 @@ function isSearchable(text: string): boolean {
 function linesNaming(text: string, name: string): number[] {
   // Match only whole addresses, so that 10.0.0.1 is not found in 10.0.0.12.
   const [before, behind] = name.includes(':') ? ['[\\w.:-]', '[\\w:]|\\.\\w'] : ['[\\w.-]', '\\w|\\.\\w']
-  const word = new RegExp(`(?<!${before})${name.replaceAll('.', '\\.')}(?!${behind})`, 'i')
+  const word = new RegExp(`(?<!${before})${RegExp.escape(name)}(?!${behind})`, 'i')
   return text.split('\n').flatMap((line, index) => (word.test(line) ? [index + 1] : []))
 }

@@ -9,9 +9,7 @@ export function secretReader(ask: Pick<AskPerson, 'secret'>): RevealSecret {
   const known = new Map<string, Promise<Secret>>()
   return (source) => {
     const key = JSON.stringify(source)
-    const secret = known.get(key) ?? read(ask, source)
-    known.set(key, secret)
-    return secret
+    return known.getOrInsertComputed(key, () => read(ask, source))
   }
 }
 

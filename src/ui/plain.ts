@@ -65,8 +65,7 @@ export function plainRenderer(
    */
   function printProgress(event: Progress): void {
     const { id, state, done, total } = event
-    const step = steps.get(id) ?? newWork()
-    steps.set(id, step)
+    const step = steps.getOrInsertComputed(id, () => newWork())
     if (done !== undefined) step.amount = { done, total, ...sinceOf(step.amount, event, now()) }
     const isHeld = step.isQuiet === true && now() < step.dueMs
     step.heldState = isHeld ? (state ?? step.heldState) : undefined

@@ -33,7 +33,7 @@ export function decode(message: Buffer): Fields {
       value = message.subarray(at, (at += length))
     } else throw new Error(`protobuf: wire type ${tag % 8} is not supported`)
     const number = Math.floor(tag / 8)
-    fields.set(number, [...(fields.get(number) ?? []), value])
+    fields.getOrInsert(number, []).push(value)
   }
   return fields
 }

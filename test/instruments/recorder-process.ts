@@ -57,7 +57,7 @@ async function stop(names: string[] | undefined): Promise<void> {
   }
   const members: Members = new Map()
   for (const { name, api } of targets) {
-    if (names === undefined || names.includes(name)) members.set(name, [...(members.get(name) ?? []), api])
+    if (names === undefined || names.includes(name)) members.getOrInsert(name, []).push(api)
   }
   const examined = await examine(members, options.prefix, options.timeouts.hashMs)
   const facts = { seed: options.seed, seconds, ownStallMs: stall.max / 1e6, clusterIds: [...clusterIds] }

@@ -7,8 +7,7 @@ const idle = new Map<HostName, RootShell[]>()
 
 /** Runs a shell command on a host as root, without SSH, so that tests can inspect or damage the host. */
 export async function onHost(name: HostName, command: string, input?: string): Promise<Ran> {
-  const shells = idle.get(name) ?? []
-  idle.set(name, shells)
+  const shells = idle.getOrInsert(name, [])
   let shell = shells.pop()
   while (shell?.hasEnded) shell = shells.pop()
   shell ??= new RootShell(labHost(name).container)

@@ -17,7 +17,5 @@ const known = new Map<string, KnownFacts>()
 export function knownFacts(descriptor: number): KnownFacts {
   const { dev, ino, size, mtimeNs, ctimeNs } = fstatSync(descriptor, { bigint: true })
   const key = [dev, ino, size, mtimeNs, ctimeNs].join()
-  const facts = known.get(key) ?? {}
-  known.set(key, facts)
-  return facts
+  return known.getOrInsert(key, {})
 }

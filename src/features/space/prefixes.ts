@@ -63,9 +63,7 @@ const maxTopPrefixes = 10_000
 const maxChildren = 500
 
 function entryOf(directories: Map<string, Directory>, prefix: string): Directory {
-  const directory = directories.get(prefix) ?? { sum: empty(prefix), below: new Map() }
-  directories.set(prefix, directory)
-  return directory
+  return directories.getOrInsertComputed(prefix, () => ({ sum: empty(prefix), below: new Map() }))
 }
 
 function empty(prefix: string): PrefixJson {

@@ -24,9 +24,7 @@ export const largestState = 64 * 2 ** 20
 const digestCache = new WeakMap<Buffer, string>()
 
 export function digestOf(bytes: Buffer): string {
-  const digest = digestCache.get(bytes) ?? createHash('sha256').update(bytes).digest('hex')
-  digestCache.set(bytes, digest)
-  return digest
+  return digestCache.getOrInsertComputed(bytes, () => createHash('sha256').update(bytes).digest('hex'))
 }
 
 export function digestsOf(files: StateFiles): Digests {

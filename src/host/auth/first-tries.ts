@@ -26,9 +26,11 @@ export function firstTries(maxWaitMs = defaultMaxWaitMs): FirstTries {
   const resultsByPassword = new Map<string, PasswordResults>()
   const resultsFor = (use: PasswordUse, source: SecretSource): PasswordResults => {
     const key = JSON.stringify([use, source])
-    const results = resultsByPassword.get(key) ?? { isAccepted: false, refusedBy: new Set(), firstTry: undefined }
-    resultsByPassword.set(key, results)
-    return results
+    return resultsByPassword.getOrInsertComputed(key, () => ({
+      isAccepted: false,
+      refusedBy: new Set(),
+      firstTry: undefined,
+    }))
   }
   return {
     refusedAt: (use, source, host) => refusedAt(resultsFor(use, source), host),

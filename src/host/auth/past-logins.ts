@@ -24,9 +24,7 @@ export function pastLogins(): PastLogins {
   return {
     of(name, target) {
       const key = JSON.stringify([name, target.user, target.host, target.port])
-      const past = known.get(key) ?? pastLogin(name, target)
-      known.set(key, past)
-      return past
+      return known.getOrInsertComputed(key, () => pastLogin(name, target))
     },
   }
 }

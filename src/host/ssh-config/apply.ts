@@ -124,7 +124,7 @@ async function readSshSettings({ config, host, port, user, defaulted }: SshTarge
   for (const line of stdout.split('\n')) {
     const space = line.indexOf(' ')
     const keyword = line.slice(0, space)
-    settings.set(keyword, [...(settings.get(keyword) ?? []), line.slice(space + 1)])
+    settings.getOrInsert(keyword, []).push(line.slice(space + 1))
   }
   return settings
 }

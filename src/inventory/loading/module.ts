@@ -66,7 +66,7 @@ function resolveOwnPackage(): void {
         }
       const resolved = nextResolve(specifier, context)
       if (/^file:(?!.*\/node_modules\/)/.test(resolved.url) && /^[./#]|^file:/.test(specifier))
-        imports.set(context.parentURL, [...(imports.get(context.parentURL) ?? []), resolved.url])
+        imports.getOrInsert(context.parentURL, []).push(resolved.url)
       const isUserFile = /^file:.*\.ts(\?|$)/.test(resolved.url) && !resolved.url.includes('/node_modules/')
       return isUserFile ? { ...resolved, format: 'module-typescript' } : resolved
     },

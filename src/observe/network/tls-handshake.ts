@@ -29,10 +29,9 @@ const contexts = new WeakMap<object, SecureContext>()
 
 function contextOf(credentials: Credentials | undefined): SecureContext {
   const owner = credentials ?? noClient
-  const context =
-    contexts.get(owner) ?? createSecureContext({ ca: [], ecdhCurve: curves(), ...clientCertOptions(credentials) })
-  contexts.set(owner, context)
-  return context
+  return contexts.getOrInsertComputed(owner, () =>
+    createSecureContext({ ca: [], ecdhCurve: curves(), ...clientCertOptions(credentials) }),
+  )
 }
 
 const noClient = {}

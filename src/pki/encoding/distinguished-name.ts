@@ -13,7 +13,7 @@ export function subjectOf(certificate: Uint8Array): DistinguishedName {
   for (const attribute of attributes) {
     const [type, value] = elements(attribute.content)
     const field = fieldOf[hexOf(type)]
-    if (field && value) values.set(field, [...(values.get(field) ?? []), textOf(value)])
+    if (field && value) values.getOrInsert(field, []).push(textOf(value))
   }
   return Object.fromEntries([...values].map(([field, texts]) => [field, texts.join(', ')]))
 }

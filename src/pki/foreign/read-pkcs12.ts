@@ -15,7 +15,7 @@ interface Pkcs12 {
   keys: KeyObject[]
 }
 
-/** Reads PKCS#12 files of any age with node-forge, because Node cannot read them. */
+/** Reads PKCS#12 files of any age with node-forge, because `parsePKCS12` of Node.js lacks the legacy algorithms. */
 export async function readPkcs12(
   bytes: Uint8Array,
   { file, passphrase }: { file: string; passphrase: () => Promise<Secret> },

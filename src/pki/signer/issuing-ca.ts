@@ -14,9 +14,7 @@ export interface IssuingCa {
 
 /** Reads `tls.signer.ca`. Of a whole chain, in any order, the lowest CA is the issuing one. */
 export function issuingCaOf(signer: Signer): IssuingCa {
-  const ca = known.get(signer) ?? readIssuingCa(signer.ca)
-  known.set(signer, ca)
-  return ca
+  return known.getOrInsertComputed(signer, () => readIssuingCa(signer.ca))
 }
 
 export function readIssuingCa(path: string): IssuingCa {

@@ -75,10 +75,7 @@ async function scanLeasedKeys({ kv, onState }: KeyReader, endMs: number): Promis
     if (Date.now() > endMs) return undefined
     onState(`${(done += page.length)} keys`)
     for (const { key, lease } of page) {
-      if (lease === 0n) continue
-      const keys = byLease.get(lease) ?? []
-      keys.push(key.toString('latin1'))
-      byLease.set(lease, keys)
+      if (lease !== 0n) byLease.getOrInsert(lease, []).push(key.toString('latin1'))
     }
   }
   return byLease

@@ -120,8 +120,9 @@ export class EtcdProvider implements ClusterProvider {
 
   #parse(readings: ReadonlyMap<string, HostReading>): ObservedState {
     const parse = (name: string, reading: HostReading): ObservedHost => {
-      const hostState = this.#parsed.get(reading) ?? readHost(this.#cluster, reading, this.#moreProbes(name))
-      this.#parsed.set(reading, hostState)
+      const hostState = this.#parsed.getOrInsertComputed(reading, () =>
+        readHost(this.#cluster, reading, this.#moreProbes(name)),
+      )
       const adjusted = asUnmanagedHost(this.#cluster, name, hostState)
       return this.#options.correct?.(this.#cluster, name, adjusted) ?? adjusted
     }

@@ -18,9 +18,7 @@ export function likeTheOthers(member: SurveyedMember, all: readonly SurveyedMemb
     from.flatMap((word, index): [string, string][] => (word && to[index] ? [[word, to[index]]] : [])),
   )
   // Match only whole words, the longest first, so that 10.0.0.1 does not match in 10.0.0.12.
-  const words = [...replacements.keys()]
-    .toSorted((a, b) => b.length - a.length)
-    .map((word) => word.replaceAll(/\W/g, '\\$&'))
+  const words = [...replacements.keys()].toSorted((a, b) => b.length - a.length).map((word) => RegExp.escape(word))
   const pattern = new RegExp(`(?<![A-Za-z\\d])(${words.join('|')})(?![A-Za-z\\d])`, 'g')
   // A value that a further member has too is copied unchanged. The model's name, such as `etcd`, may be a part of it
   // only by chance.

@@ -57,8 +57,12 @@ export class Preview {
     const label = (): string => keyLabel(keyText(key), object)
     this.mayLackOwners ||= object !== undefined && !this.#isWhole
     const action = actionOf(step)
-    const tally: Tally = this.#tallies.get(action) ?? { count: 0, first: [], kinds: new Map(), directories: new Map() }
-    this.#tallies.set(action, tally)
+    const tally: Tally = this.#tallies.getOrInsertComputed(action, () => ({
+      count: 0,
+      first: [],
+      kinds: new Map(),
+      directories: new Map(),
+    }))
     if (object !== undefined) tally.kinds.set(object.kind, (tally.kinds.get(object.kind) ?? 0) + 1)
     if (tally.count++ < maxExamples) tally.first.push(label())
     const directoryName = key.toString('latin1', 0, key.lastIndexOf('/') + 1)
