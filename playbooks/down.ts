@@ -7,6 +7,14 @@ import { archiveData, disableMember, removeFiles } from '#features/cluster/down/
 export default function down({ purge }: { purge: boolean }): Playbook {
   return definePlaybook({
     name: 'down',
-    stages: [stage('the cluster is removed', [removeBackupTimer, disableMember, archiveData({ purge }), removeFiles])],
+    stages: [
+      stage('the cluster is removed', [
+        removeBackupTimer,
+        disableMember,
+        // Until every member has stopped, all data stays in place, so that the cluster can start again.
+        { ...archiveData({ purge }), barrier: true },
+        removeFiles,
+      ]),
+    ],
   })
 }

@@ -31,17 +31,28 @@ export type RunEvent =
   /** Work on the controller: a download, certificates. */
   | { type: 'task-begin'; id: string; what: string }
   | { type: 'task-end'; id: string; what: string; outcome: 'done' | 'failed'; durationMs: number }
-  | { type: 'warning'; code?: string | undefined; message: string; host?: string | undefined; next?: string[] }
+  | ({
+      type: 'warning'
+      code?: string | undefined
+      message: string
+      host?: string | undefined
+      next?: string[]
+    } & UserTask)
   /**
    * A note for the user. `lines`, such as a table, are printed below the message at once and keep their spaces.
    * `stateChanged` means that the note reports a change in `pki/`.
    */
-  | { type: 'note'; message: string; diff?: string; lines?: string[]; stateChanged?: true }
+  | ({ type: 'note'; message: string; diff?: string; lines?: string[]; stateChanged?: true } & UserTask)
   /** An SSH command has ended. */
   | { type: 'command'; host: string; what: string; durationMs: number; code: number | undefined }
   | { type: 'pause'; stage: string; message: string }
   /** Why the run failed. Only `--json` prints this event; for people, the error is printed as text. */
   | { type: 'error'; error: ErrorJson }
+
+interface UserTask {
+  /** What the user must do after the command. People see it in a numbered list at the end, instead of `next`. */
+  task?: string
+}
 
 interface ChangeFacts {
   id: string
@@ -62,6 +73,8 @@ export interface RunSummary {
   pausedAfter?: string
   /** A note has reported a change in `pki/`, so the run has changed something even if no host has changed. */
   stateChanged?: true
+  /** What is left for the user to do, in order. */
+  tasks?: string[]
   /** The number of SSH commands, by host. */
   commands: Record<string, number>
   bytesSent: Record<string, number>

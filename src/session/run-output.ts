@@ -44,6 +44,7 @@ export async function openRunOutput(
   let log: RunLog | undefined
 
   function emit(event: RunEvent): void {
+    if ('task' in event) progress.tasks = [...new Set([...(progress.tasks ?? []), event.task])]
     if (event.type === 'warning') {
       const key = `${event.host}: ${event.message}`
       if (warned.has(key)) return
@@ -91,7 +92,10 @@ export async function openRunOutput(
 /**
  * What the run has done so far, for its summary: the hosts that it has changed and restarted, and where it has paused.
  */
-type RunProgress = { changed: Set<string>; restarted: Set<string> } & Pick<RunSummary, 'pausedAfter' | 'stateChanged'>
+type RunProgress = { changed: Set<string>; restarted: Set<string> } & Pick<
+  RunSummary,
+  'pausedAfter' | 'stateChanged' | 'tasks'
+>
 
 function summaryOf(
   begunMs: number,

@@ -108,8 +108,8 @@ export async function withSession(
   const askUnlocked = <T>(question: () => Promise<T>): Promise<T> =>
     keptLocks.release().then(() => output.aside(question))
   const { reveal, signal, stopListening, ...dialog } = openDialog(options, { aside: askUnlocked, isUnattended })
-  const confirm = async (question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean> => {
-    const isConfirmed = await dialog.ask.confirm(question, flag, withdrawn)
+  const confirm = async (question: string, flag: string): Promise<boolean> => {
+    const isConfirmed = await dialog.ask.confirm(question, flag)
     if (isConfirmed) recorder?.onConsent(flag)
     return isConfirmed
   }

@@ -11,10 +11,10 @@ import { cleanLine, wrap } from './text.ts'
  * option that answers a question in advance, such as `--yes`.
  */
 export interface AskPerson extends Ask {
-  /** Asks for yes or no. If the signal `withdrawn` is aborted, the question closes and throws. */
-  confirm(question: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
+  /** Asks for yes or no. */
+  confirm(question: string, flag: string): Promise<boolean>
   /** Asks for a confirmation that the user gives by typing `expected`. */
-  typed(question: string, expected: string, flag: string, withdrawn?: AbortSignal): Promise<boolean>
+  typed(question: string, expected: string, flag: string): Promise<boolean>
   /** `instead` explains how to provide the secret without a terminal. */
   secret(label: string, instead: string): Promise<Secret>
   /** Asks for a line of text. `flag` is only named in the error if there is no terminal. */
@@ -42,8 +42,8 @@ export function createAsk(asking: Asking): AskPerson {
   // Parallel SSH logins may each ask something, so questions wait for their turn.
   let previousQuestion: Promise<unknown> = Promise.resolve()
 
-  function read(prompt: string, echo = true, withdrawn?: AbortSignal): Promise<string> {
-    const signal = withdrawn === undefined ? asking.signal : AbortSignal.any([asking.signal, withdrawn])
+  function read(prompt: string, echo = true): Promise<string> {
+    const { signal } = asking
     const turn = previousQuestion.then(() =>
       asking.aside(() => readLine(prompt, { input, output, signal, interrupt, echo })),
     )
@@ -65,29 +65,19 @@ export function createAsk(asking: Asking): AskPerson {
    * Returns what the user has typed, or undefined if `flag` is on the command line, which answers the question with
    * yes.
    */
-  async function answer(
-    question: string,
-    flag: string,
-    prompt: string,
-    withdrawn?: AbortSignal,
-  ): Promise<string | undefined> {
+  async function answer(question: string, flag: string, prompt: string): Promise<string | undefined> {
     if (asking.given.has(flag)) return undefined
     refuseWithoutTerminal(question, `${flag} answers it.`)
-    return read(prompt, true, withdrawn)
+    return read(prompt)
   }
 
   return {
-    async confirm(question, flag, withdrawn) {
-      const typed = await answer(question, flag, `${printable(`${question} [y/N]`, output)} `, withdrawn)
+    async confirm(question, flag) {
+      const typed = await answer(question, flag, `${printable(`${question} [y/N]`, output)} `)
       return typed === undefined || /^y(es)?$/i.test(typed.trim())
     },
-    async typed(question, expected, flag, withdrawn) {
-      const typed = await answer(
-        question,
-        flag,
-        `${printable(question, output)}\nType ${expected} to continue: `,
-        withdrawn,
-      )
+    async typed(question, expected, flag) {
+      const typed = await answer(question, flag, `${printable(question, output)}\nType ${expected} to continue: `)
       return typed === undefined || typed.trim() === expected
     },
     async text(question, flag) {

@@ -78,5 +78,7 @@ function ended({ outcome, durationMs }: { outcome: 'done' | 'failed'; durationMs
 
 /** The lines below the phrase of a warning. */
 export function adviceOf(event: RunEvent): string[] {
-  return event.type === 'warning' ? adviceLines(event.next ?? []).map((line) => `    ${line}`) : []
+  return event.type === 'warning' && event.task === undefined
+    ? adviceLines(event.next ?? []).map((line) => `    ${line}`)
+    : []
 }

@@ -1,7 +1,7 @@
 import { exitCode } from '#base/errors.ts'
 import type { RunSummary } from '#engine/events.ts'
 import type { Colors } from './colors.ts'
-import { cleanLine } from './text.ts'
+import { adviceLines, cleanLine } from './text.ts'
 import { countText, durationText } from './units.ts'
 
 export function summaryLines(code: number, summary: RunSummary, colors: Colors): string[] {
@@ -18,7 +18,14 @@ export function summaryLines(code: number, summary: RunSummary, colors: Colors):
     (code === exitCode.done || code === exitCode.differs) && pausedAfter !== undefined
       ? `${colors.yellow('◼')} ${colors.bold('Paused')} after ${time}: the next stage waits for you`
       : heading(code, changed.length > 0 || stateChanged === true, time, colors)
-  return [first, ...facts.map((fact) => `  ${colors.dim(fact)}`)]
+  return [first, ...facts.map((fact) => `  ${colors.dim(fact)}`), ...taskLines(summary.tasks ?? [], colors)]
+}
+
+function taskLines(tasks: readonly string[], colors: Colors): string[] {
+  const items = tasks.flatMap((task, index) =>
+    adviceLines([task]).map((line, row) => `  ${row === 0 ? `${index + 1}.` : '  '} ${line}`),
+  )
+  return items.length === 0 ? [] : [colors.bold('Left for you to do:'), ...items]
 }
 
 function heading(code: number, hasChanged: boolean, time: string, colors: Colors): string {

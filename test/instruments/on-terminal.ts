@@ -6,6 +6,8 @@ export interface Terminal {
   screen(): string
   /** The exit code. */
   ended: Promise<number>
+  /** Types a line, for an answer that must wait for something else. */
+  type(line: string): void
   kill(): void
 }
 
@@ -36,6 +38,7 @@ export function onTerminal(line: string, { cwd, env, answers = [] }: Options): T
   return {
     screen: () => screenOf(output),
     ended: once(child, 'close').then(([code]) => Number(code ?? 128)),
+    type: (line) => void child.stdin.write(`${line}\n`),
     kill: () => void child.kill('SIGKILL'),
   }
 }

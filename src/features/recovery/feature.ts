@@ -3,7 +3,7 @@ import { addRecover, addSnapshotRestore } from './cli.ts'
 import { recoverName, replaceName, restoreName } from './operation-names.ts'
 import { restorationRecordRules } from './record-rules.ts'
 
-const load = async () => (await import('./restore/recorded.ts')).recordedRestoration
+const load = async () => (await import('./restore/abort.ts')).recordedRestoration
 
 export const recovery: Feature = {
   commands: [addSnapshotRestore, addRecover],

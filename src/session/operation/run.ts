@@ -11,7 +11,6 @@ import type { ObservedState } from '#observe/state.ts'
 import { admit, type CommandRequest } from '#preflight/admit.ts'
 import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import { checkFormerMembers } from '#preflight/members/former-members.ts'
-import { isRestore } from '#preflight/typed-operation.ts'
 import { recordedOperation, checkUnfinished, abortLine, recordNames, statesIn } from '#preflight/unfinished.ts'
 import type { ChangeOptions } from '../options.ts'
 import type { Session } from '../session.ts'
@@ -80,8 +79,6 @@ export interface OperationPlan {
   needs?: Needs
   /** Asks the user. Returns the answers that belong in the record. */
   ask?(): Promise<OperationRecord['args'] | void>
-  /** Work that needs the user's consent, and whose result belongs in the record. It must be possible to undo it. */
-  prepare?(): Promise<OperationRecord['args'] | void>
   /** The cluster of which a new operation saves a snapshot first, unless `--no-snapshot` is set. */
   snapshot?: BeforeChange | undefined
   /** Edits the inventory. Must first call `saveRecord`, which saves the snapshot and the record. */
@@ -122,8 +119,7 @@ async function runParts(session: Session, options: OperationOptions, operation: 
   refuseWrongFlags(options)
   await session.sharing?.beforeApplying('all')
   const observed = await operation.observe()
-  // A restore replaces the data, so it needs no login to the present cluster.
-  if (!isRestore({ name })) refuseWithoutLogin(session.cluster, observed)
+  refuseWithoutLogin(session.cluster, observed)
   const beforeRun = { observed, ...(await findRecords(session, operation, observed)) }
   const plan = await operation.decide(beforeRun)
   if (plan === undefined) return exitCode.done
@@ -131,7 +127,6 @@ async function runParts(session: Session, options: OperationOptions, operation: 
   refuse(session, (await plan.check?.()) ?? [])
   await checkController(session, plan.record, observed, plan.needs)
   const answers = await plan.ask?.()
-  const preparedArgs = await plan.prepare?.()
 
   const { resumedRecord, wasClaimed } = beforeRun
   // Only a new operation saves a snapshot. `since`, the start time, identifies a record, and differs if the plan has
@@ -140,7 +135,7 @@ async function runParts(session: Session, options: OperationOptions, operation: 
   const isNew =
     resumedRecord?.since !== plan.record.since ||
     (wasClaimed && (await readOperationProgress(session.cluster, resumedRecord, observed)).kind === 'nothing')
-  let record = { ...plan.record, args: { ...plan.record.args, ...answers, ...preparedArgs } }
+  let record = { ...plan.record, args: { ...plan.record.args, ...answers } }
   // `editInventory` may call `saveRecord` before the call below does, but only the first call saves anything.
   let saving: Promise<void> | undefined
   const saveRecord = (more?: OperationRecord['args']): Promise<void> => {
@@ -218,9 +213,9 @@ async function saveSnapshotAndRecord(
 }
 
 /** Looks for an unfinished operation. This command resumes, suspends or ends it, or else is refused. */
-async function findRecords(
+export async function findRecords(
   session: Session,
-  { name, target, confirmClaim }: Operation,
+  { name, target, confirmClaim }: Pick<Operation, 'name' | 'target' | 'confirmClaim'>,
   observed: ObservedState,
 ): Promise<Omit<BeforeRun, 'observed'>> {
   const { cluster } = session

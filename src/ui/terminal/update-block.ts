@@ -36,7 +36,11 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
       return updateProgress(block, event, nowMs)
     case 'warning': {
       const hostPrefix = event.host === undefined ? '' : `${event.host}: `
-      block.remarks.push({ kind: 'warning', text: `${hostPrefix}${event.message}`, next: event.next ?? [] })
+      block.remarks.push({
+        kind: 'warning',
+        text: `${hostPrefix}${event.message}`,
+        next: event.task === undefined ? (event.next ?? []) : [],
+      })
       return
     }
     case 'note':

@@ -2,9 +2,10 @@ import { DeployError } from '#base/errors.ts'
 import { wait } from '#base/wait.ts'
 import { task } from '#engine/task.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
-import type { Planning } from '../plan.ts'
 import { locationOfData, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
+import { leaveUrgentTasks } from '../restore/tasks.ts'
+import type { LockContext } from './context.ts'
 import { toBits } from './current.ts'
 import { decideLocks, type LockDecision } from './decide.ts'
 import { readLockFacts, type LockFacts } from './facts.ts'
@@ -20,13 +21,13 @@ import { vaultWaitS, vaultWarning } from './vault.ts'
  * stopped. If all Patroni clusters at risk are paused, this waits for that expiry.
  */
 export async function lockFactsOnceSettled(
-  planning: Planning,
+  context: LockContext,
   data: Data,
   time: string | undefined,
   before?: LockDecision,
 ): Promise<LockFacts> {
-  const { emit, signal } = planning.session
-  let facts = await readLockFacts(planning, data, time, before?.facts)
+  const { emit, signal } = context.session
+  let facts = await readLockFacts(context, data, time, before?.facts)
   const atRisk = decideLocks(facts).patroniAtRisk
   const pausedTtlsS = atRisk.flatMap(({ pausedTtlS }) => pausedTtlS ?? [])
   const areAllPaused = pausedTtlsS.length > 0 && pausedTtlsS.length === atRisk.length
@@ -35,7 +36,7 @@ export async function lockFactsOnceSettled(
   return task(emit, { id: 'patroni', what: 'wait until the keys of the paused Patroni have expired' }, async () => {
     while (decideLocks(facts).patroniAtRisk.length > 0 && Date.now() < endMs) {
       await wait(2000, signal)
-      facts = await readLockFacts(planning, data, time, facts)
+      facts = await readLockFacts(context, data, time, facts)
     }
     return facts
   })
@@ -48,7 +49,7 @@ export async function lockFactsOnceSettled(
  * - Patroni may be running. PostgreSQL can then lose rows, so it takes a flag to accept that, not just a yes.
  */
 export function refuseRiskyLocks(
-  { session, allowsRunningPatroni }: Planning,
+  { session, allowsRunningPatroni }: LockContext,
   decision: LockDecision,
   before?: LockDecision,
 ): void {
@@ -64,28 +65,25 @@ export function refuseRiskyLocks(
  * the user, because locks change hands meanwhile.
  */
 export async function settleLocks(
-  planning: Planning,
+  context: LockContext,
   data: Data,
   time: string | undefined,
   before?: LockDecision,
 ): Promise<LockDecision> {
-  const decision = decideLocks(await lockFactsOnceSettled(planning, data, time, before))
-  refuseRiskyLocks(planning, decision, before)
+  const decision = decideLocks(await lockFactsOnceSettled(context, data, time, before))
+  refuseRiskyLocks(context, decision, before)
   return decision
 }
 
 /**
  * Returns the part of the last decision that is stored so that the restore can be resumed. If the restore goes on
- * although the locks could not be read, this also adds a warning to the end of its output.
+ * although the locks could not be read, this also leaves the user a task.
  */
-export function recordLocks(
-  { leave: addFinalWarnings }: Planning,
-  { facts, recorded }: LockDecision,
-): LockDecision['recorded'] {
+export function recordLocks({ session }: LockContext, { facts, recorded }: LockDecision): LockDecision['recorded'] {
   if (facts.unread === undefined || facts.isServing) return recorded
   const { code, host, message, answered } = facts.unread
   const next = 'keep the clients stopped for 5 minutes, until the old locks have expired'
-  addFinalWarnings([{ error: new DeployError({ code, host, message, answered, next }), warning: true }])
+  leaveUrgentTasks(session, [{ error: new DeployError({ code, host, message, answered, next }), warning: true }])
   return recorded
 }
 
@@ -94,7 +92,7 @@ export function recordLocks(
  * and stay, but under new leases, so that the clients of the other side notice the restore.
  */
 export async function renewLocks(
-  { session, readLocks, allowsOldLocks, earlier }: Planning,
+  { session, readLocks, allowsOldLocks, earlier }: LockContext,
   data: Data,
 ): Promise<LockDecision['recorded']> {
   if (allowsOldLocks) return { locks: undefined }
@@ -115,7 +113,7 @@ export async function renewLocks(
  * undefined` means that all locks come back unchanged.
  */
 export function resumeLocks(
-  { session, allowsOldLocks }: Planning,
+  { session, allowsOldLocks }: LockContext,
   { hasPatroni, onHost }: Restoration,
 ): Pick<Restoration, 'locks'> {
   session.emit(clientsMessage(session.cluster))

@@ -5,9 +5,9 @@ import { readClients } from '#observe/clients/read.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reachedHosts } from '#observe/state.ts'
 import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
-import type { Planning } from '../plan.ts'
 import { locationOfData, type Data } from '../restore/data.ts'
 import type { Restoration } from '../restore/recorded.ts'
+import type { LockContext } from './context.ts'
 import { ageOf } from './current.ts'
 import { clientsMessage, type LockMessage } from './messages.ts'
 import { readPresentLocks, type PresentLocks } from './present.ts'
@@ -39,15 +39,15 @@ export interface LockFacts {
  * of the present cluster are read again.
  */
 export async function readLockFacts(
-  planning: Planning,
+  context: LockContext,
   data: Data,
   time: string | undefined,
   before?: LockFacts,
 ): Promise<LockFacts> {
-  const { observed, clusterId, earlier } = planning
+  const { observed, clusterId, earlier } = context
   const [{ stored, unread }, clients] = await Promise.all([
-    readStored(planning, data),
-    before?.clients ?? connectedClients(planning),
+    readStored(context, data),
+    before?.clients ?? connectedClients(context),
   ])
   const timeMs = time === undefined ? undefined : Date.parse(time)
   const isSameData =
@@ -56,7 +56,7 @@ export async function readLockFacts(
     stored,
     unread,
     // If a later reading fails, the earlier one counts. `withFinalLocks` adds the writes since.
-    present: (await readPresentLocks(planning, stored ?? noLocks, before?.present)) ?? before?.present,
+    present: (await readPresentLocks(context, stored ?? noLocks, before?.present)) ?? before?.present,
     isServing: clusterId !== undefined && reachedHosts(observed).some(([, hostState]) => isHealthy(hostState)),
     timeMs,
     ageMs: ageOf(timeMs),
@@ -65,17 +65,17 @@ export async function readLockFacts(
       locks: isSameData && earlier?.locks?.presentAt !== undefined ? earlier.locks : undefined,
       vaultWaitS: earlier?.vaultWaitS,
     },
-    allowsOld: planning.allowsOldLocks,
+    allowsOld: context.allowsOldLocks,
     clients,
   }
 }
 
-async function connectedClients({ session, clusterId }: Planning): Promise<LockMessage> {
+async function connectedClients({ session, clusterId }: LockContext): Promise<LockMessage> {
   return clientsMessage(session.cluster, clusterId === undefined ? undefined : await readClients(session))
 }
 
 async function readStored(
-  { readLocks, allowsOldLocks }: Planning,
+  { readLocks, allowsOldLocks }: LockContext,
   data: Data,
 ): Promise<Partial<Pick<LockFacts, 'stored' | 'unread'>>> {
   // All locks come back anyway, so the list would only serve the warnings about Patroni. On a host, it is too slow for

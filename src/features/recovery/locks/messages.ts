@@ -127,6 +127,16 @@ export const patroniRestored: LockMessage = {
   code: 'patroni-data',
   message: 'Patroni has the restored state',
   next: patroniStepsAfter,
+  task: patroniStepsAfter.join('\n').replace('after the restore, ', ''),
+}
+
+/** What the user must do before older data is restored, in at most two lines. The warnings before them say why. */
+export function stepsBeforeRestore({ facts, patroniScopes }: LockDecision): string[] {
+  const patroni = facts.isServing ? 'run patronictl pause --wait, then stop every Patroni' : 'stop every Patroni'
+  return [
+    ...(patroniScopes.length > 0 ? [patroni] : []),
+    'stop the clients with a lease or a cache, such as kube-apiserver',
+  ]
 }
 
 /** The advice to stop or restart the clients. `reading` has the connected ones, and is undefined if no member runs. */

@@ -9,7 +9,7 @@ import { reachedHosts } from '#observe/state.ts'
 import { latin1KeyBytes, listLockedKeys, readNamedKeys, type KeyReader } from '#session/kv/leased-keys.ts'
 import { openKv } from '#session/kv/open.ts'
 import type { Session } from '#session/session.ts'
-import type { Situation } from '../restore/situation.ts'
+import type { LockContext } from './context.ts'
 import { queueOf } from './current.ts'
 import { patroniKeys } from './patroni.ts'
 import type { StoredLocks } from './stored.ts'
@@ -34,7 +34,7 @@ export interface PresentLocks {
  * be outdated. If an `earlier` reading could not list all leases, this one does not try again.
  */
 export async function readPresentLocks(
-  { session, observed, clusterId }: Situation,
+  { session, observed, clusterId }: LockContext,
   stored: StoredLocks,
   earlier: Pick<PresentLocks, 'ttls' | 'isComplete'> | undefined,
 ): Promise<PresentLocks | undefined> {

@@ -10,10 +10,10 @@ import { contextOf, type Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { namesText } from '#ui/key-names.ts'
 import { findSourceLocation } from '../on-hosts/find-source.ts'
-import type { Planning } from '../plan.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import type { AddFinalWarnings } from '../restore/run.ts'
+import { leaveUrgentTasks } from '../restore/tasks.ts'
+import type { LockContext } from './context.ts'
 import {
   ageOf,
   currentLocks,
@@ -36,8 +36,8 @@ import type { ReadLocks, StoredLocks } from './stored.ts'
  * This function repeats that check after the slow preparation of large data, while the old cluster still serves, so
  * that `withFinalLocks` has only the last few writes to read. Returns the changes to the restore's record.
  */
-export async function withLaterLocks(planning: Planning, recorded: Restoration): Promise<Pick<Restoration, 'locks'>> {
-  const { session, readLocks } = planning
+export async function withLaterLocks(context: LockContext, recorded: Restoration): Promise<Pick<Restoration, 'locks'>> {
+  const { session, readLocks } = context
   const { locks, onHost } = recorded
   // This concerns only data that lies on a host (`onHost`), and locks that were compared with the running cluster.
   // `presentAt` is the revision of that comparison, and `current` has a bit for each lock that stays.
@@ -45,7 +45,7 @@ export async function withLaterLocks(planning: Planning, recorded: Restoration):
   const stored = await readLocks(await findSourceLocation(session, recorded))
   const keptSoFar = { ...stored, locks: recordedLocks(stored, locks) }
   // Only the locks in `keptSoFar` matter, so `isComplete: false` skips the listing of all leases.
-  const inOldCluster = await readPresentLocks(planning, keptSoFar, { ttls: new Map(), isComplete: false })
+  const inOldCluster = await readPresentLocks(context, keptSoFar, { ttls: new Map(), isComplete: false })
   if (inOldCluster === undefined) return {}
   const stillHeld = currentLocks(keptSoFar, { present: [...inOldCluster.keys.values()], ageMs: undefined })
   if (stillHeld.length < keptSoFar.locks.length)
@@ -61,7 +61,6 @@ export async function withFinalLocks(
   session: Session,
   locatedRecord: LocatedRecord,
   readLocks: ReadLocks,
-  addFinalWarnings: AddFinalWarnings,
 ): Promise<LocatedRecord> {
   const { operation } = locatedRecord
   const recorded = restorationOf(operation)
@@ -80,7 +79,7 @@ export async function withFinalLocks(
       ? currentLocks({ ...stored, locks: keptSoFar }, { present: undefined, ageMs: ageOf(timeMs) })
       : await unchangedLocks(session, keptSoFar, oldUsers?.databases ?? [], presentAt)
   // Deleting the unchecked locks is no safer: their holders most likely still have them, and Patroni needs its lock.
-  if (stillHeld === undefined) addFinalWarnings([uncheckedWarning(keptSoFar)])
+  if (stillHeld === undefined) leaveUrgentTasks(session, [uncheckedWarning(keptSoFar)])
   if (stillHeld === undefined || stillHeld.length === keptSoFar.length) return locatedRecord
   // Write the bits to the field that the record already has.
   const bits = { [locks.current === undefined ? 'kept' : 'current']: toBits(stored, stillHeld) }

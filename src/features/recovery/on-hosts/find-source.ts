@@ -36,7 +36,9 @@ function sourceIsMissing({ host, path }: HostFile, hasOtherHosts: boolean): Depl
     next: [
       'if the file can be brought back, do that and run the same command again',
       ...(hasOtherHosts
-        ? [`or switch off the host of ${host}, and add ${host} to --gone: the data is then chosen again`]
+        ? [
+            `or switch off the host of ${host} so that it cannot start again, and add ${host} to --gone: the data is then chosen again`,
+          ]
         : []),
       startOverAdvice('FILE'),
     ],

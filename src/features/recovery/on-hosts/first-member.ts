@@ -70,7 +70,7 @@ export async function startFirst(forming: Forming): Promise<void> {
   const observed = await runAmong(forming, [source.host], stages, { restores })
   const alone = among(forming, [source.host])
   // A rejected write does not keep the others from joining. The restore tries again at its end, and reports it then.
-  const rejection = await withLocks(alone, (locked) => proveWrites(locked, observed, undefined, forming.leave))
+  const rejection = await withLocks(alone, (locked) => proveWrites(locked, observed, undefined))
   if (rejection !== undefined) return
   const urls = alone.cluster.nodes.flatMap((node) => clientUrls(cluster, node)).join(', ')
   const risk = cluster.nodes.length > 1 ? `; until the others have joined, only ${source.host} has the new writes` : ''

@@ -9,7 +9,6 @@ import { runStages, type RunStagesOptions } from '#session/stages/run-stages.ts'
 import { singleChange } from '#session/stages/scope.ts'
 import type { ReadLocks } from '../locks/stored.ts'
 import type { Prepared } from '../prepare/ahead.ts'
-import type { AddFinalWarnings } from '../restore/run.ts'
 
 /** The context of a restore that starts one member with the data, and then lets the others join it. */
 export interface Forming {
@@ -21,8 +20,6 @@ export interface Forming {
   source: HostFile
   /** Reads the clients' locks (keys with a short lease) in a database. */
   readLocks: ReadLocks
-  /** Adds warnings to the end of the output. */
-  leave: AddFinalWarnings
   /** The data that was built while the old cluster still ran. */
   prepared: Prepared | undefined
 }

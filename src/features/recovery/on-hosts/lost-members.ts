@@ -104,7 +104,7 @@ export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState
       .join('\n'),
     next: [
       'if that can be repaired, do it and run the same command again: then no write is lost',
-      `otherwise form a new cluster with the newest data that is left: ${recover}`,
+      `otherwise ${unreachable.length > 0 ? `make sure that ${unreachable.join(', ')} cannot start again, and ` : ''}form a new cluster with the newest data that is left: ${recover}`,
     ],
   })
 }

@@ -13,64 +13,75 @@ import { withLocks } from '#session/with-locks.ts'
 import { uploadSnapshot, type LocalSnapshot } from '#transfer/upload.ts'
 import { uploadDirectory } from './directories.ts'
 
-/**
- * Uploads a snapshot to the first host of the inventory, whose member is restored first, and passes the upload to
- * `use`.
- */
-export function withUploaded<T>(
+/** Uploads a snapshot to the first host of the inventory, whose member is restored first. */
+export function uploadToFirstHost(session: Session, snapshot: SnapshotToRestore): Promise<HostFile> {
+  const host = session.cluster.nodes[0]?.name ?? ''
+  const upload = withLocks(session, async (locked) => {
+    const onHost = await uploadUnderLock(locked, host, snapshot)
+    // A copy of a member's own database lacks the checksum that ends a snapshot. Append it, as the test restore needs
+    // it.
+    if (!snapshot.isProven)
+      await runChange(locked, host, 'add the checksum', {
+        text: 'printf %s "$2" | base64 -d >>"$1"',
+        args: [onHost.path, Buffer.from(snapshot.sha256, 'hex').toString('base64')],
+      })
+    return onHost
+  })
+  return removingUploadsOnError(session, upload)
+}
+
+/** Like `uploadToFirstHost`, and passes the upload to `use`, which must ask no question. */
+export async function withUploaded<T>(
   session: Session,
   snapshot: SnapshotToRestore,
   use: (onHost: HostFile) => Promise<T>,
 ): Promise<T> {
-  const host = session.cluster.nodes[0]?.name ?? ''
-  const work = uploadTo(session, host, snapshot).then(async (onHost) => {
-    // A copy of a member's own database lacks the checksum that ends a snapshot. Append it, as the test restore needs
-    // it.
-    if (!snapshot.isProven)
-      await runChange(session, host, 'add the checksum', {
-        text: 'printf %s "$2" | base64 -d >>"$1"',
-        args: [onHost.path, Buffer.from(snapshot.sha256, 'hex').toString('base64')],
-      })
-    return use(onHost)
-  })
-  return removingUploadsOnError(session, work)
+  return removingUploadsOnError(session, use(await uploadToFirstHost(session, snapshot)))
 }
 
 /**
  * Removes the uploads from the hosts if `work` fails. They stay after an interruption, because the next run resumes
- * them, and if another run is active, which may need them.
+ * them, and if another run holds the locks, which may need them.
  */
 export function removingUploadsOnError<T>(session: Session, work: Promise<T>): Promise<T> {
   return work.catch(async (error: unknown) => {
     if (session.signal.aborted) noteUploads(session)
-    else if (!(error instanceof AnotherRun)) await removeUploads(session)
+    // The first error is the one to report.
+    else if (!(error instanceof AnotherRun)) await removeUploads(session).catch(() => noteUploads(session))
     throw error
   })
 }
 
-function noteUploads({ cluster, emit }: Session): void {
+export function noteUploads({ cluster, emit }: Session): void {
   const directories = new Set(cluster.nodes.map(({ name }) => uploadDirectory(cluster, name)))
   const message = `the hosts may have a copy of the data in ${[...directories].join(', ')}; delete it if you do not run the command again`
   emit({ type: 'note', message })
 }
 
-export function uploadTo(unlockedSession: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
-  const directory = uploadDirectory(unlockedSession.cluster, host)
-  return withLocks(unlockedSession, async (session) => {
-    await runChange(session, host, `make ${directory}`, {
-      text: makeDirectory,
-      args: [directory, String(snapshot.sizeBytes)],
-    })
-    const path = await uploadSnapshot(session, hostOf(session.connections, host), snapshot, directory)
-    return { host, path, sizeBytes: snapshot.sizeBytes }
+export function uploadTo(session: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
+  return withLocks(session, (locked) => uploadUnderLock(locked, host, snapshot))
+}
+
+async function uploadUnderLock(session: Session, host: NodeName, snapshot: LocalSnapshot): Promise<HostFile> {
+  const directory = uploadDirectory(session.cluster, host)
+  await runChange(session, host, `make ${directory}`, {
+    text: makeDirectory,
+    args: [directory, String(snapshot.sizeBytes)],
   })
+  const path = await uploadSnapshot(session, hostOf(session.connections, host), snapshot, directory)
+  return { host, path, sizeBytes: snapshot.sizeBytes }
 }
 
 /**
  * Removes the directory with the uploads and the data built from them. That only frees space, so a failure is a
  * warning.
  */
-export async function removeUploads(session: Session): Promise<void> {
+export function removeUploads(session: Session): Promise<void> {
+  return withLocks(session, removeUploadsUnderLock)
+}
+
+/** Like `removeUploads`, for a caller that holds the locks. */
+export async function removeUploadsUnderLock(session: Session): Promise<void> {
   const { cluster, connections, emit, signal } = session
   const hosts = cluster.nodes.filter(({ name }) => connections.get(name)?.kind === 'connected')
   await Promise.all(
@@ -87,7 +98,7 @@ export async function removeUploads(session: Session): Promise<void> {
 }
 
 async function runChange(
-  { connections, signal }: Session,
+  { connections, signal, fence }: Session,
   host: NodeName,
   what: string,
   script: Script,
@@ -95,7 +106,7 @@ async function runChange(
   const result = await runScript(
     hostOf(connections, host),
     { ...script, changes: true },
-    { what, signal, timeoutMs: 300_000 },
+    { what, signal, timeoutMs: 300_000, fence },
   )
   if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
 }

@@ -14,15 +14,17 @@ import { reached, type ObservedState } from '#observe/state.ts'
 import { applyWave } from '#session/stages/apply.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { hasVerifiedBinaries } from '#steps/binaries.ts'
-import { locksToRemove } from '../locks/remove.ts'
+import type { LockContext } from '../locks/context.ts'
+import { locksToRemove, withLaterLocks } from '../locks/remove.ts'
 import { preparedDirectory } from '../on-hosts/directories.ts'
 import { findSourceLocation, findSource } from '../on-hosts/find-source.ts'
 import { removingUploadsOnError } from '../on-hosts/upload.ts'
-import type { Planning } from '../plan.ts'
 import { snapshotToUpload, dataOnHost } from '../restore/data.ts'
 import { namesOf } from '../restore/members.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import { throwAll, warnOfStopped } from '../restore/stop-members.ts'
+import type { Situation } from '../restore/situation.ts'
+import { throwAll } from '../restore/stop-members.ts'
+import { withDecisions } from '../restore/write-record.ts'
 import { decideUsersAhead, type DecidedUsers } from '../users/settle.ts'
 import { patchForUpload, correctOnHost } from './correct.ts'
 import { buildData } from './steps.ts'
@@ -45,23 +47,23 @@ export interface Prepared {
 /**
  * Builds the new cluster's data, and corrects its locks and users, while the old cluster is intact. So a failure costs
  * nothing, and the outage is short. Hosts that lack the tools of the etcd release are skipped: they get the tools and
- * their data after the old cluster's shutdown.
+ * their data after the old cluster's shutdown. `snapshot` is the source, if this run has read it already. Returns the
+ * record with the last decisions.
  */
-export function prepareAhead(
-  planning: Planning,
+export async function buildNewData(
+  situation: Situation,
   record: OperationRecord,
-  snapshot: SnapshotToRestore | undefined,
-): Promise<Prepared | undefined> {
-  const { session } = planning
-  return removingUploadsOnError(session, prepare(planning, record, snapshot)).catch((error: unknown) => {
-    // If this run has changed hosts already, it has stopped their members, so tell the user how to start them again.
-    if (session.changed.size > 0 && !session.signal.aborted) warnOfStopped(session)
-    throw error
-  })
+  { snapshot, locks }: { snapshot?: SnapshotToRestore | undefined; locks: LockContext },
+): Promise<{ decided: OperationRecord; prepared: Prepared | undefined }> {
+  if (situation.hasEnded) return { decided: record, prepared: undefined }
+  const prepared = await removingUploadsOnError(situation.session, prepare(locks, record, snapshot))
+  // Building the data takes long, so check again which of the clients' locks are still held.
+  const laterLocks = prepared && (await withLaterLocks(locks, restorationOf(record)))
+  return { decided: withDecisions(record, { ...laterLocks }), prepared }
 }
 
 async function prepare(
-  { session, observed, readLocks }: Planning,
+  { session, observed, readLocks }: LockContext,
   record: OperationRecord,
   snapshot: SnapshotToRestore | undefined,
 ): Promise<Prepared | undefined> {

@@ -5,10 +5,10 @@ import type { PkiStore } from '#pki/store.ts'
 import { checkUnfinished, recordedOperation } from '#preflight/unfinished.ts'
 import type { Session } from '#session/session.ts'
 import { checkNoneLost, lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
-import { namedDeadHosts } from '../restore/dead-hosts.ts'
+import type { Observation } from '../restore/observe.ts'
+import { namedDeadHosts } from '../restore/options.ts'
 import { restorationOf } from '../restore/recorded.ts'
-import type { BeforeRestore } from '../restore/run.ts'
-import type { RecoverOptions } from './command.ts'
+import type { RecoverOptions } from './request.ts'
 
 /**
  * Whether an unfinished restore, or an earlier `recover`, has left a new cluster that has served, and then lost its
@@ -17,7 +17,7 @@ import type { RecoverOptions } from './command.ts'
 export async function isAfterLostRestore(
   session: Session,
   options: RecoverOptions,
-  { observed, resumedRecord }: BeforeRestore,
+  { observed, resumedRecord }: Observation,
   store: PkiStore | undefined,
 ): Promise<boolean> {
   const { cluster, state } = session

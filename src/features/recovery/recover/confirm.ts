@@ -1,108 +1,90 @@
+import { existsSync } from 'node:fs'
+
 import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
+import { readSnapshot } from '#features/past/api.ts'
 import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
+import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import { lostWritesAdvice } from '#preflight/members/one-cluster.ts'
 import { notConfirmed } from '#session/confirm.ts'
-import { settleLocks, renewLocks, recordLocks } from '../locks/confirm.ts'
+import { settleLocks } from '../locks/confirm.ts'
+import type { LockContext } from '../locks/context.ts'
 import type { LockDecision } from '../locks/decide.ts'
-import type { TakeData } from '../plan.ts'
+import { stepsBeforeRestore } from '../locks/messages.ts'
 import type { Data } from '../restore/data.ts'
 import { confirmDeadHosts } from '../restore/dead-hosts.ts'
 import { namesOf } from '../restore/members.ts'
 import { warnOfNewerSnapshot } from '../restore/newer-snapshots.ts'
 import { checkRestore } from '../restore/obstacles.ts'
 import { warnOfReplaced } from '../restore/old-cluster.ts'
-import { updateOlderPki } from '../restore/older-pki.ts'
-import { restorationOf } from '../restore/recorded.ts'
-import { readRevisionRaise } from '../restore/revision.ts'
+import { printConsequences, type Consequences } from '../restore/question.ts'
+import { restorationOf, type Restoration } from '../restore/recorded.ts'
 import type { Situation } from '../restore/situation.ts'
 import { announceUsers } from '../users/announce.ts'
 import { isPresentData, noChoice, recoverySourceText, surelyNewest } from './choose.ts'
 import { expectedData, expectedDataLocation } from './expected-data.ts'
-import type { Recovery } from './request.ts'
+import type { RecoveryRequest } from './request.ts'
 import { findSources, timeOfData, type SourceCandidate, type SourceSearch } from './sources.ts'
 import { countKeys } from './survivors.ts'
-import { takeNewest } from './take-newest.ts'
+
+/** What the user has been shown. Which source is the newest is known only after the survivors have stopped. */
+export interface ConfirmedRecovery {
+  sources: SourceCandidate[]
+  likelyData: SnapshotFacts | Data
+  users: Pick<Restoration, 'oldUsers'>
+  /** Set if the source is known already, and lacks some of the cluster's last writes. */
+  lockDecision: LockDecision | undefined
+}
 
 /**
- * The part of `recover` before anything changes: lists the sources of data, prints the consequences, and asks. A source
- * is a backup or a survivor, which is a member that still has its data. Returns the function that then stops the
- * survivors and takes the newest data.
- *
- * `search.from` is the source that the user has named, if any. If the cluster has split in two, `search.side` lists the
- * hosts of the side that the user has chosen.
+ * Lists the sources of data, prints the consequences, and asks. A source is a backup or a survivor, which is a member
+ * that still has its data. No host is changed.
  */
-export async function confirmRecovery(situation: Recovery): Promise<TakeData> {
-  const { session, observed, record, search } = situation
-  const { from } = search
-  const sources = await listSources(situation)
+export async function confirmRecovery(
+  situation: Situation,
+  { draft, named, search }: RecoveryRequest,
+  locks: LockContext,
+): Promise<ConfirmedRecovery> {
+  const { session, observed } = situation
+  const { from, side } = search
+  const sources = await listSources(situation, search)
   const likelyData = await expectedData(session, observed, sources, from)
   refuse(session, await checkRestore(session, likelyData))
-  const users = await announceUsers(
-    situation,
-    restorationOf(record),
-    await expectedDataLocation(situation, likelyData, from),
-  )
+  const location = await expectedDataLocation(situation, likelyData, from)
+  const users = await announceUsers(situation, restorationOf(draft), location)
   const knownSource =
-    sources.find(({ data }) => data === likelyData) ?? (from === undefined ? surelyNewest(sources) : undefined)
-  // Older data brings back locks (keys with a short lease) that clients have released since. If the source is known
-  // already, decide on them and warn before the question.
-  const earlyLockDecision =
-    knownSource && isOlderData(knownSource, sources, search)
-      ? await settleLocks(situation, knownSource.data, timeOfData(knownSource))
-      : undefined
-  if (search.side)
+    sources.find(({ name, data }) => name === from || data === likelyData) ??
+    (from === undefined ? surelyNewest(sources) : undefined)
+  // Older data brings back locks (keys with a short lease) that clients have released since. The newest survivor and a
+  // chosen side have all writes.
+  const olderSource =
+    side === undefined && knownSource && !isPresentData(knownSource, sources) ? knownSource : undefined
+  const lockDecision = olderSource?.data && (await settleLocks(locks, olderSource.data, timeOfData(olderSource)))
+  if (side !== undefined)
     session.emit({
       type: 'warning',
       code: 'other-cluster',
-      message: `all members will be stopped, and the new cluster will lack every write that ${search.side.join(', ')} did not receive`,
+      message: `all members will be stopped, and the new cluster will lack every write that ${side.join(', ')} did not receive`,
       next: [lostWritesAdvice()],
     })
-  warnOfReplaced(session, record)
+  warnOfReplaced(session, draft)
   warnOfV2Keys(session, observed)
-  await confirmDeadHosts(situation, situation.named, record.finish)
-  // A resumed run does not ask again, unless its record came from the hosts: then this user has not been asked yet.
-  if (situation.earlier === undefined || situation.beforeRestore.wasClaimed === true)
-    await askToEndCluster(situation, from)
-  return async () => {
-    // The chosen side may still serve clients. Before stopping it, wait for the hosts that have not answered yet: if
-    // one does, the command begins again, and the stop would have been in vain.
-    if (search.side) await situation.beforeRestore.silence.waitOut()
-    await updateOlderPki(situation)
-    const { chosen, compared, ...taken } = await takeNewest(session, sources, search, likelyData)
-    const locks = await decideRecoveryLocks(situation, chosen, compared, earlyLockDecision)
-    return { ...taken, ...users, ...locks, raise: await readRevisionRaise(situation, taken.source.revision) }
-  }
+
+  const source = knownSource && !side ? recoverySourceText(knownSource) : undecidedSourceText(sources, side)
+  await confirmDeadHosts(situation, named, { source, finish: draft.finish })
+  const lost = lossText(situation, olderSource, side)
+  await askToEndCluster(situation, {
+    source,
+    lost: [lost],
+    first: lockDecision ? stepsBeforeRestore(lockDecision) : [],
+  })
+  return { sources, likelyData, users, lockDecision }
 }
 
-/**
- * Whether the source may lack some of the cluster's last writes. The newest survivor and a chosen side have them all.
- */
-function isOlderData(
-  source: SourceCandidate,
-  all: readonly SourceCandidate[],
-  { side }: SourceSearch,
-): source is SourceCandidate & { data: Data } {
-  return side === undefined && source.data !== undefined && !isPresentData(source, all)
-}
-
-/**
- * Decides what becomes of the clients' locks in the chosen data. Those of a chosen side stay under new leases, those of
- * the newest survivor stay as they are, and those of older data are checked one by one.
- */
-async function decideRecoveryLocks(
-  situation: Recovery,
-  chosen: SourceCandidate & { data: Data },
-  all: readonly SourceCandidate[],
-  earlyLockDecision: LockDecision | undefined,
-): Promise<LockDecision['recorded']> {
-  if (situation.search.side) return renewLocks(situation, chosen.data)
-  if (isPresentData(chosen, all)) return { locks: undefined, hasPatroni: undefined, vaultWaitS: undefined }
-  return recordLocks(situation, await settleLocks(situation, chosen.data, timeOfData(chosen), earlyLockDecision))
-}
-
-async function listSources({ session, search }: Recovery): Promise<SourceCandidate[]> {
-  const [sources, keyCounts] = await Promise.all([findSources(session, search), countKeys(session, search.observed)])
+async function listSources(situation: Situation, search: SourceSearch): Promise<SourceCandidate[]> {
+  const { session } = situation
+  const [found, keyCounts] = await Promise.all([findSources(session, search), countKeys(session, search.observed)])
+  const sources = [...found, ...(await copyOfLostSurvivor(situation, search))]
   const sameCluster = sources.filter(({ isOfOtherCluster }) => isOfOtherCluster !== true)
   // The revision of a stopped survivor is not known yet.
   const newestRevision = Math.max(0, ...sameCluster.map(({ revision = Infinity }) => revision))
@@ -118,12 +100,41 @@ async function listSources({ session, search }: Recovery): Promise<SourceCandida
   return sources
 }
 
-async function askToEndCluster(
-  { session: { cluster, ask }, observed }: Situation,
-  from: string | undefined,
-): Promise<void> {
-  const data = from === undefined ? 'the newest data' : `the data of ${from}`
+/** An interrupted run may have downloaded the newest data from a survivor that is lost by now. */
+async function copyOfLostSurvivor(
+  { session, earlier, survivors }: Situation,
+  { from }: SourceSearch,
+): Promise<SourceCandidate[]> {
+  const { label, file, revision } = earlier?.source ?? {}
+  const isSurvivorLost = earlier?.survivors.some((name) => !survivors.includes(name)) === true
+  if (!isSurvivorLost || from !== undefined || file === undefined || !existsSync(file)) return []
+  const data = await readSnapshot(session, file, { skipHashCheck: true })
+  return [{ kind: 'file', name: file, label: `an earlier copy of ${label}`, revision, data }]
+}
+
+function undecidedSourceText(sources: readonly SourceCandidate[], side: SourceSearch['side']): string {
+  const names = side ?? sources.filter(({ isOfOtherCluster }) => isOfOtherCluster !== true).map(({ label }) => label)
+  return names.length === 1 ? `the data of ${names.join()}` : `the newest data of these: ${names.join('; ')}`
+}
+
+function lossText({ gone }: Situation, olderSource: SourceCandidate | undefined, side: SourceSearch['side']): string {
+  if (side !== undefined) return `all writes that ${side.join(', ')} did not receive will be lost`
+  if (olderSource !== undefined) {
+    const time = timeOfData(olderSource)
+    return `all writes after ${olderSource.revision === undefined ? 'those of the source' : `revision ${olderSource.revision}`}${time === undefined ? '' : ` (${time})`} will be lost`
+  }
+  return `the last writes will be lost if they have reached only ${namesOf(gone).join(', ') || 'members without data'}`
+}
+
+async function askToEndCluster({ session, observed, gone }: Situation, consequences: Consequences): Promise<void> {
+  const { cluster, ask } = session
   const v2 = v2Sentence(v2KeysOf(observed))
-  const question = `recover ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with ${data}. The last writes may be missing. Lost hosts leave the inventory. The old data is renamed, not deleted.${v2 === undefined ? '' : ` Also, ${v2}.`}`
-  if (!(await ask.typed(question, cluster.name, '--yes'))) throw notConfirmed()
+  const question = [
+    `recover ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')}.`,
+    'The old data is renamed, not deleted.',
+    ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
+    ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
+  ]
+  printConsequences(session, consequences)
+  if (!(await ask.typed(question.join(' '), cluster.name, '--yes'))) throw notConfirmed()
 }

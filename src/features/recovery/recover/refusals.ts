@@ -1,4 +1,5 @@
-import { suggest } from '#base/suggest.ts'
+import { refusedError, type DeployError } from '#base/errors.ts'
+import { suggest, words, type Suggestion } from '#base/suggest.ts'
 import { refusal, refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
@@ -17,7 +18,7 @@ import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#ob
 import { possiblyRemovedMembers } from '#preflight/quorum/possibly-removed.ts'
 import { namesOf } from '../restore/members.ts'
 import { startOverAdvice, type Restoration } from '../restore/recorded.ts'
-import { checkSameMembers } from '../restore/situation.ts'
+import { checkSameMembers, type Situation } from '../restore/situation.ts'
 
 /**
  * Refuses `recover`, which builds a new cluster after a loss of quorum, while the old one may have a leader. A second
@@ -117,28 +118,10 @@ export function checkHostsRemain({ nodes }: Cluster, deadHosts: readonly Node[])
     message: 'no host of the inventory answers',
     next: [
       'check the network of the controller first',
-      'if all hosts are lost, enter new ones in the inventory, and get the newest copy of a backup',
+      'if all hosts are lost and cannot start again, enter new ones in the inventory, and get the newest copy of a backup',
       `then restore it: ${suggest`recover --gone ${namesOf(deadHosts).join(',')} --from FILE`}`,
     ],
   })
-}
-
-/**
- * `recover` has stopped the surviving members. If one of them is ready again, it has found a quorum, and may have newer
- * writes than the chosen data.
- */
-export function checkStillStopped(observed: ObservedState, survivors: readonly string[]): Problem[] {
-  return reachedHosts(observed)
-    .filter(([name, { unit }]) => survivors.includes(name) && unit.active === 'active')
-    .flatMap(([name]) =>
-      refusalOn(name, {
-        message: 'the old cluster has had a quorum again since its data was copied',
-        next: [
-          `to keep the old cluster: ${suggest`recover --abort`}`,
-          `if that is too late: ${suggest`snapshot save FILE`}, ${suggest`down`}, ${suggest`snapshot restore FILE`}`,
-        ],
-      }),
-    )
 }
 
 /**
@@ -162,4 +145,29 @@ export function checkSameRecovery(
       next: ['run the same command without --from', startOverAdvice('FILE')],
     })
   return hasEnded ? checkSameMembers({ cluster }, recorded, startOverAdvice(file)) : []
+}
+
+/** The refusal if `pki/` records no cluster. `survivors` are the hosts that still have a member's database. */
+export function nothingToRecover(
+  { session: { cluster }, store, survivors }: Situation,
+  options: { from?: string; skipHashCheck?: true },
+): DeployError {
+  const source =
+    options.from === undefined || survivors.includes(options.from)
+      ? undefined
+      : words`${options.from} ${options.skipHashCheck === true && '--skip-hash-check'}`
+  const restore = (what: string | Suggestion): string => suggest`snapshot restore ${what}`
+  const emptyHostsAdvice = [
+    `to form a new cluster from a snapshot${store === undefined ? ', with a new CA for all clients' : ''}: ${restore(source ?? 'FILE')}`,
+    ...(source === undefined ? [`or from the newest backup on the hosts: ${restore('--latest')}`] : []),
+  ]
+  return refusedError({
+    message: `${cluster.pki.dir} records no cluster that could be recovered`,
+    next: [
+      ...(store === undefined ? ['if you have a copy of pki/, also an old one, put it beside the inventory'] : []),
+      ...(survivors.length === 0
+        ? emptyHostsAdvice
+        : [`otherwise rebuild pki/ from the hosts first: ${suggest`adopt --convert`}`]),
+    ],
+  })
 }

@@ -1,21 +1,29 @@
+import type { LocatedRecord } from '#engine/located-record.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { reportFormerMembers } from '#session/forget-former-members.ts'
 import { onThisController } from '../on-hosts/keep-copy.ts'
 import { namesOf } from '../restore/members.ts'
-import type { Restoration } from '../restore/recorded.ts'
-import { finishOnController, isRaised, reportNewCluster } from '../restore/report.ts'
+import { restorationOf } from '../restore/recorded.ts'
+import {
+  finishOnController,
+  isRaised,
+  reportDeadHosts,
+  reportNewCluster,
+  reportOpenOperation,
+  restartClientsTask,
+} from '../restore/report.ts'
 import { revisionsText } from '../restore/revision.ts'
 import type { Situation } from '../restore/situation.ts'
 
 export async function reportRecovery(
   situation: Situation,
-  recorded: Restoration,
+  record: LocatedRecord,
   observed: ObservedState,
 ): Promise<void> {
   const { session } = situation
   const { cluster, emit } = session
+  const recorded = restorationOf(record.operation)
   const { label = '', revision = 0, file } = recorded.source ?? {}
-  reportNewCluster(session, recorded)
+  reportNewCluster(session, record.operation)
   emit({
     type: 'note',
     message: `the new cluster has the data of ${label}${revisionsText(revision, observed)}${file === undefined ? '' : `; the snapshot is ${file}`}`,
@@ -23,14 +31,14 @@ export async function reportRecovery(
   emit({
     type: 'warning',
     message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the old cluster'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
-    next: [
-      'if the endpoints have changed, give them to all clients; restart the clients that watch (kube-apiserver, controllers, schedulers)',
-    ],
+    next: [restartClientsTask()],
+    task: restartClientsTask(),
   })
   const { saved, ofGone } = await finishOnController(
     situation,
     recorded.copy && onThisController(session, recorded.copy),
   )
   if (saved !== undefined) emit({ type: 'note', message: `snapshot saved: ${saved}` })
-  reportFormerMembers(session, ofGone)
+  reportDeadHosts(session, ofGone)
+  reportOpenOperation(situation, record)
 }

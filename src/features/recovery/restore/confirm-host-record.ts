@@ -16,7 +16,7 @@ import { recoverName } from '../operation-names.ts'
 import { sourceWord } from '../record-rules.ts'
 import { copyPath } from './data.ts'
 import { restorationOf, type Restoration } from './recorded.ts'
-import { situationOf } from './situation.ts'
+import { restoreEvidence, restoreState } from './state.ts'
 
 /** What the user has given on the command line. */
 export interface RestoreArguments {
@@ -51,9 +51,9 @@ export async function confirmRestoration(
   // with all its checks and questions.
   if ((await lostUnlessQuorumCanReturn(session, args, store, observed)).length > 0) return { args: { ...args, from } }
   if (!deadHosts.every(({ name }) => typed.gone.includes(name))) return { lacks: [] }
-  const reading = { observed, resumedRecord: { ...unverifiedRecord, args }, suspended: undefined }
+  const evidence = restoreEvidence(cluster, args, observed, store?.records.formed?.clusterId)
   // If the data is not final yet, the command chooses it again, so it needs no confirmation here.
-  if (situationOf(session, reading, store, undefined).settled === undefined) return { args }
+  if (restoreState(args, evidence).rerun === 'chooses again') return { args }
   const lacks = contradictions(cluster, store, args, observed)
   if (lacks.length > 0) return { lacks }
 

@@ -1,4 +1,5 @@
 import { HostSilent, refusedError, usageError } from '#base/errors.ts'
+import { words, type Suggestion } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
@@ -11,43 +12,42 @@ import { survivorsOf } from '#observe/data/member-data.ts'
 import { isHealthy, memberList } from '#observe/members.ts'
 import { hasPeerConnection } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import type { RecordedMember } from '#pki/state.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { confirmedOr } from '#session/confirm.ts'
 import { observeFormerMembers } from '#session/forget-former-members.ts'
-import type { Planning } from '../plan.ts'
 import { isAmong, namesOf } from './members.ts'
-
-/** The hosts that the user has confirmed with `--gone`. */
-export function namedDeadHosts({ gone = '' }: { gone?: string }): string[] {
-  return gone
-    .split(',')
-    .map((name) => name.trim())
-    .filter((name) => name !== '')
-}
+import { printConsequences } from './question.ts'
+import type { Situation } from './situation.ts'
 
 /**
  * A restore forms a new cluster without the hosts that are dead (`situation.gone`). If one of them were alive, two
  * clusters could serve, so this looks for signs of life. `named` are the hosts in `--gone`. Once a resumed run's data
  * is final (`settled`), only the hosts that have failed since the last run (`missing`) are checked.
  */
-export function checkDeadHosts(situation: Planning, named: readonly string[]): Promise<Problem[]> {
+export function checkDeadHosts(situation: Situation, named: readonly string[]): Promise<Problem[]> {
   const { fullSession } = situation
-  const observed = situation.beforeRestore.observed
+  const observed = situation.observation.observed
   const nodes = fullSession.cluster.nodes.filter(
     (node) => situation.settled === undefined || isAmong(situation.missing, node),
   )
   return firstProblems([
     () => checkSilent({ ...fullSession.cluster, nodes }, observed),
     () => checkDeadHostNames(named, situation.gone, situation.session.cluster),
-    () =>
-      checkStillConnected(
-        fullSession.cluster,
-        observed,
-        situation.settled === undefined ? situation.gone : situation.missing,
-      ),
+    () => checkStillConnected(fullSession.cluster, observed, hostsToProveDead(situation)),
     () => checkReallyGone(fullSession.cluster, situation),
   ])
+}
+
+/** Once the old data is given up, a host that an earlier run has declared dead must not hold up the new cluster. */
+export function hostsToProveDead({ settled, gone, missing }: Situation): RecordedMember[] {
+  return settled === undefined ? gone : missing
+}
+
+/** The part of a command line that confirms these dead hosts. */
+export function goneOption(names: readonly string[]): Suggestion {
+  return names.length === 0 ? [] : words`--gone ${names.join(',')}`
 }
 
 /**
@@ -115,17 +115,16 @@ function belongsInInventory(member: Node): string {
 }
 
 /** Looks for signs of life: by SSH from the controller, and at the client ports from a survivor. */
-async function checkReallyGone(inventory: Cluster, situation: Planning): Promise<Problem[]> {
+async function checkReallyGone(inventory: Cluster, situation: Situation): Promise<Problem[]> {
   const { session, observed, clusterId, hasEnded } = situation
-  // A member that an earlier run has given up must not keep the new cluster from being completed.
-  const deadHosts = situation.settled === undefined ? situation.gone : situation.missing
+  const deadHosts = hostsToProveDead(situation)
   const { cluster, connections, signal } = session
   const survivors = cluster.nodes.filter(({ name }) => survivorsOf(cluster, observed).includes(name))
   const [node] = survivors
   // A `guessed` member has an unverified address, which is never contacted.
   const deadUrls = deadHosts.filter(({ guessed }) => guessed !== true).flatMap((member) => clientUrls(cluster, member))
   // Reuse the answers from the start of the run, if this survivor has asked all these URLs.
-  const earlierAnswers = situation.beforeRestore.asked.find(
+  const earlierAnswers = situation.observation.asked.find(
     (each) => each.through === node?.name && deadUrls.every((url) => each.others.has(url)),
   )
   const [sshResults, clientAnswers] = await Promise.all([
@@ -164,23 +163,29 @@ async function checkReallyGone(inventory: Cluster, situation: Planning): Promise
 }
 
 /**
- * Asks the user to confirm that the unreachable hosts are dead, unless `--gone` names them. `--yes` does not answer
- * this question: no program can know what happens beyond a broken network. `finish` is the command to run afterwards.
+ * Asks whether the unreachable hosts cannot start again, unless `--gone` names them. `--yes` does not answer this
+ * question: no program can know what happens beyond a broken network. `finish` is the command to run afterwards.
  */
 export async function confirmDeadHosts(
-  { session: { ask }, missing, beforeRestore }: Planning,
+  { session, missing }: Situation,
   named: readonly string[],
-  finish: string,
+  { source, finish }: { source: string; finish: string },
 ): Promise<void> {
   const unconfirmed = missing.filter(({ name }) => !named.includes(name))
   if (unconfirmed.length === 0) return
-  await beforeRestore.silence.waitOut()
   const hosts = unconfirmed.map(({ name, peer }) => `${name} (${peer.address})`).join(', ')
-  const danger = `${hosts} cannot be reached, but may still serve clients beyond a broken network`
+  const names = namesOf(unconfirmed).join(', ')
+  const danger = `${hosts} cannot be reached, but may still serve clients beyond a broken network, or after a boot`
+  const makeSure = `make sure that ${names} cannot start again: delete the machine or its disk, or keep it off the network`
+  printConsequences(session, {
+    source,
+    lost: [`writes that only ${names} received will be lost`, danger],
+    first: [makeSure],
+  })
   await confirmedOr(
-    ask,
+    session.ask,
     {
-      question: `${danger}. Have you made sure that each is dead or switched off?`,
+      question: `Have you made sure that ${names} cannot start again?`,
       flag: `--gone ${namesOf(unconfirmed).join(',')}`,
     },
     refusedError({
@@ -188,8 +193,8 @@ export async function confirmDeadHosts(
       message: danger,
       next: [
         'if they can be repaired, do that instead: then no write is lost',
-        'otherwise make sure that they are dead or switched off, for example in the console of your provider',
-        `then: ${finish}`,
+        `otherwise ${makeSure}`,
+        `only then: ${finish}`,
       ],
     }),
   )

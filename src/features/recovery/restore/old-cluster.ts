@@ -1,7 +1,6 @@
 import { suggest } from '#base/suggest.ts'
-import { returnToInventory } from '#editing/remove-nodes.ts'
 import type { OperationRecord } from '#engine/operation.ts'
-import type { Problem } from '#engine/problem.ts'
+import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { wrongHostProblems } from '#observe/identity.ts'
@@ -11,9 +10,7 @@ import { notMounted, unmounted } from '#preflight/data/missing.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { withSuspended } from '#preflight/typed-operation.ts'
-import type { Cancellation } from '#session/operation/abort.ts'
 import type { Session } from '#session/session.ts'
-import { removeUploads } from '../on-hosts/upload.ts'
 import { restorationOf } from './recorded.ts'
 
 /** Reasons not to end the members on these hosts: they may belong to another cluster or node. */
@@ -23,6 +20,24 @@ export function checkOldMembers(cluster: Cluster, observed: ObservedState, clust
     () => checkClusterId(observed, clusterId),
     () => wrongHostProblems(cluster, observed),
   ])
+}
+
+/**
+ * `recover` has stopped the surviving members. If one of them is ready again, it has found a quorum, and may have newer
+ * writes than the chosen data.
+ */
+export function checkStillStopped(observed: ObservedState, survivors: readonly string[]): Problem[] {
+  return reachedHosts(observed)
+    .filter(([name, { unit }]) => survivors.includes(name) && unit.active === 'active')
+    .flatMap(([name]) =>
+      refusalOn(name, {
+        message: 'the old cluster has had a quorum again since its data was copied',
+        next: [
+          `to keep the old cluster: ${suggest`recover --abort`}`,
+          `if that is too late: ${suggest`snapshot save FILE`}, ${suggest`down`}, ${suggest`snapshot restore FILE`}`,
+        ],
+      }),
+    )
 }
 
 /** Warns if this restore cancels another unfinished operation. One that is only suspended goes on afterwards. */
@@ -39,19 +54,6 @@ export function warnOfReplaced({ emit }: Session, { name, suspended, ...record }
         ],
       }),
   })
-}
-
-/** `--abort` returns to the old cluster. */
-export function keepingOldCluster(session: Session): Cancellation {
-  return {
-    replaced: (record) => restorationOf(record).replaced,
-    undo: async (record) => {
-      const { gone, edit } = restorationOf(record)
-      await removeUploads(session)
-      await returnToInventory(session, gone, edit)
-      session.emit({ type: 'note', message: `to start stopped members with their old data: ${suggest`up`}` })
-    },
-  }
 }
 
 /** The newest data may be on a disk that is only not mounted. */

@@ -10,19 +10,18 @@ import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { memberList } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
-import type { AddFinalWarnings } from './run.ts'
+import { leaveUrgentTasks } from './tasks.ts'
 
 /**
  * Clears the alarms that came with the snapshot, and tries a write. Returns the error if the cluster rejects it.
- * `snapshotAlarmCount` is undefined if it is unknown. The caller holds the locks. `leave` adds a warning to the end of
- * the output.
+ * `snapshotAlarmCount` is undefined if it is unknown. The caller holds the locks.
  */
 export async function proveWrites(
-  { cluster, connections, emit, signal, fence }: Session,
+  session: Session,
   observed: ObservedState,
   snapshotAlarmCount: number | undefined,
-  leave: AddFinalWarnings,
 ): Promise<DeployError | undefined> {
+  const { cluster, connections, emit, signal, fence } = session
   const [node] = cluster.nodes
   if (node === undefined) return undefined
   const alarms = activeAlarms(observed)
@@ -37,7 +36,7 @@ export async function proveWrites(
     // The members agree now, so no later check can notice the damage.
     const message = 'the snapshot was saved during the alarm CORRUPT, so it may have the data of a damaged member'
     const next = `if the data is wrong, use an older snapshot: ${suggest`snapshot restore --replace FILE`}`
-    leave([{ error: new DeployError({ message, next }), warning: true }])
+    leaveUrgentTasks(session, [{ error: new DeployError({ message, next }), warning: true }])
   }
   if (code === 0) return undefined
   return new DeployError({

@@ -2,14 +2,10 @@ import * as z from 'zod'
 
 import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
-import type { Cluster } from '#inventory/model.ts'
 import type { ReplacedLines } from '#inventory/source/replaced-lines.ts'
 import type { HostFile } from '#observe/data/host-file.ts'
-import { survivorsOf } from '#observe/data/member-data.ts'
-import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import { absentIfInvalid, trustedObject } from '#session/operation/arguments.ts'
-import { finishLine, nothingChanged, type RecordedOperation } from '#session/operation/recorded.ts'
 import type { RecordedLocks } from '../locks/current.ts'
 import type { Copy } from '../on-hosts/keep-copy.ts'
 
@@ -91,28 +87,3 @@ export function restorationOf({ args }: OperationRecord): Restoration {
 export function startOverAdvice(file: string): string {
   return `or start over: ${suggest`down`}, then ${suggest`snapshot restore ${file}`}`
 }
-
-/** Whether every survivor still has its old data in place, so that the old cluster could run again. */
-export function isUntouched(
-  cluster: Cluster,
-  { survivors, clusterId }: Pick<Restoration, 'survivors' | 'clusterId'>,
-  observed: ObservedState,
-): boolean {
-  const withOldData = survivorsOf(cluster, observed).filter((name) => {
-    const hostState = reached(observed, name)
-    // Take the ID from the host's bootstrap marker, or else from the write-ahead log. The marker is removed before the
-    // host gets the data of the new cluster, and data that was restored by hand has another ID.
-    return (hostState?.formed ?? hostState?.logIds)?.clusterId === clusterId
-  })
-  return survivors.length > 0 && survivors.every((name) => withOldData.includes(name))
-}
-
-/** Tells other commands how far an unfinished restore has come. */
-export const recordedRestoration = {
-  // Only the command itself has the data that its stages need.
-  stages: () => Promise.resolve(undefined),
-  progress: (cluster, record, observed) =>
-    isUntouched(cluster, restorationOf(record), observed)
-      ? nothingChanged
-      : { kind: 'changed', why: 'the data of the old cluster is no longer in place', next: [finishLine(record)] },
-} satisfies RecordedOperation

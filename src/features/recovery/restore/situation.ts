@@ -4,20 +4,25 @@ import { initialCluster } from '#inventory/network/urls.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
-import { reached, type ObservedState } from '#observe/state.ts'
+import type { ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
-import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
-import { mayHaveServed } from '../on-hosts/lost-members.ts'
 import { countMembers, isAmong, missingMembers, oldMembers } from './members.ts'
-import { isUntouched, restorationOf, type Restoration } from './recorded.ts'
+import type { Observation } from './observe.ts'
+import { presentClusterId } from './older-pki.ts'
+import { duringTlsEnable } from './paused-tls.ts'
+import { restorationOf, type Restoration } from './recorded.ts'
+import { restoreEvidence, restoreState } from './state.ts'
 
 /**
- * The state from which a new or resumed restore starts. `clusterId` is that of the old cluster, `gone` has the members
+ * What a new or resumed restore has found. It is read once, and no step adds to it. `clusterId` is that of the old cluster, `gone` has the members
  * whose hosts are dead, and `survivors` the nodes that still have a member's database.
  */
 export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'survivors'> {
+  /** All hosts of the inventory, including the dead ones. */
+  fullSession: Session
+  observation: Observation
   /** Only the hosts of the new cluster. */
   session: Session
   observed: ObservedState
@@ -30,7 +35,7 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
   earlier: Restoration | undefined
   /**
    * The same record as `earlier`, but only once its source is final. The source is the snapshot or database to restore.
-   * While the old data is untouched, each run chooses the source again, as the old cluster may have served meanwhile.
+   * While the old data is in place, each run chooses the source again, as the old cluster may have served meanwhile.
    */
   settled: Restoration | undefined
   /**
@@ -42,21 +47,25 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
 
 /**
  * Works out where a restore stands, from the hosts, `pki/` and the record of an interrupted run: which hosts are dead,
- * which still have data, and whether the data to restore can still be chosen. `fullSession` includes the dead hosts.
- * `presentClusterId` is the cluster that a new operation would replace; a resumed one takes the ID from its record.
+ * which still have data, and whether the data to restore can still be chosen. If it `replaces`, a new operation ends the
+ * present cluster. A resumed one takes the cluster's ID from its record.
  */
 export function situationOf(
   fullSession: Session,
-  { observed: all, resumedRecord }: BeforeRun,
+  asRead: Observation,
   store: PkiStore | undefined,
-  presentClusterId: string | undefined,
+  replaces: boolean,
 ): Situation {
+  // If `tls enable` is unfinished, clients may still use http. `asRestored` then makes the new cluster accept it too.
+  const { found: observation, asRestored } = duringTlsEnable(fullSession.cluster, asRead)
+  const { observed: all, resumedRecord } = observation
   const earlier = resumedRecord && restorationOf(resumedRecord)
-  const clusterId = earlier === undefined ? presentClusterId : earlier.clusterId
-  // `records.formed` is the cluster that `pki/` records as existing.
-  const hasEnded = clusterId === undefined || (earlier !== undefined && store?.records.formed?.clusterId !== clusterId)
-  const hasChangedData = earlier !== undefined && (hasEnded || !isUntouched(fullSession.cluster, earlier, all))
-  const settled = hasChangedData && !hasLostSource(earlier, store, all) ? earlier : undefined
+  const presentId = replaces ? presentClusterId(fullSession.cluster, all, store) : undefined
+  const clusterId = earlier === undefined ? presentId : earlier.clusterId
+  const evidence = earlier && restoreEvidence(fullSession.cluster, earlier, all, store?.records.formed?.clusterId)
+  const state = earlier && evidence && restoreState(earlier, evidence)
+  const hasEnded = evidence?.hasOldClusterEnded ?? clusterId === undefined
+  const settled = state?.rerun === 'keeps the data' ? earlier : undefined
   const oldMemberList = hasEnded || store === undefined ? [] : membersOf(fullSession, store, all)
   const goneEarlier = earlier?.gone ?? []
   const missing = missingMembers(fullSession.cluster, oldMemberList, all)
@@ -70,20 +79,35 @@ export function situationOf(
   const observed = hostsOf(cluster, all)
   const session = {
     ...fullSession,
-    cluster,
+    cluster: asRestored(cluster),
     connections: new Map([...fullSession.connections].filter(([name]) => observed.hosts.has(name))),
   }
   // Once the old data is no longer all in place, the hosts do not show who had it, so take the survivors from the
   // record. If the source must be chosen again, leave out those whose hosts have died since.
-  const survivors = hasChangedData
-    ? earlier.survivors.filter((name) => settled !== undefined || observed.hosts.has(name))
-    : survivorsOf(cluster, observed)
+  const survivors =
+    earlier !== undefined && state?.stage !== 'recorded'
+      ? earlier.survivors.filter((name) => settled !== undefined || observed.hosts.has(name))
+      : survivorsOf(cluster, observed)
   const total = countMembers(
     oldMemberList,
     cluster.nodes.filter(({ name }) => survivors.includes(name)),
     gone,
   )
-  return { session, observed, store, clusterId, gone, missing, survivors, total, earlier, settled, hasEnded }
+  return {
+    fullSession,
+    observation,
+    session,
+    observed,
+    store,
+    clusterId,
+    gone,
+    missing,
+    survivors,
+    total,
+    earlier,
+    settled,
+    hasEnded,
+  }
 }
 
 /**
@@ -101,18 +125,10 @@ export function checkSameMembers(
     message: 'the members or addresses in the inventory have changed since the new cluster was begun',
     answered: `recorded: ${members}`,
     next: [
-      'revert the inventory, then run the same command again; for a host that has died, add --gone NODE',
+      'revert the inventory, then run the same command again; for a dead host that cannot start again, add --gone NODE',
       startOver,
     ],
   })
-}
-
-/** If the host with the data dies before its member could serve, the source is chosen again. */
-function hasLostSource(earlier: Restoration, store: PkiStore | undefined, observed: ObservedState): boolean {
-  const { onHost } = earlier
-  return (
-    onHost !== undefined && reached(observed, onHost.host) === undefined && !mayHaveServed(earlier, store, observed)
-  )
 }
 
 /** The members of the old cluster according to `pki/`, without those that a cluster with quorum no longer lists. */

@@ -1,4 +1,4 @@
-import { combineErrors, type DeployError } from '#base/errors.ts'
+import { combineErrors, DeployError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { EtcdChange } from '#desired/state.ts'
 import { allWaves } from '#engine/plan.ts'
@@ -19,6 +19,16 @@ export async function stopMembers(session: Session, observed: ObservedState, fir
 export function warnOfStopped({ emit }: Session): void {
   const next = [`to start them without a recovery: ${suggest`up`}`]
   emit({ type: 'warning', message: 'the survivors stay stopped, with their data in place', next })
+}
+
+/** For a failure or Ctrl-C before the record is written: says so if this run has stopped the survivors by then. */
+export function warnOfStoppedAndThrow(session: Session): (error: unknown) => never {
+  return (error) => {
+    // With these codes, the survivors were only started, to look for a leader.
+    const areRunning = error instanceof DeployError && ['quorum-not-lost', 'leader-unknown'].includes(error.code)
+    if (session.changed.size > 0 && !areRunning) warnOfStopped(session)
+    throw error
+  }
 }
 
 /** Does not wait for the members, which become ready only with a quorum. */

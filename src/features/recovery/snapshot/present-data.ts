@@ -1,4 +1,3 @@
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
@@ -29,22 +28,15 @@ export async function servingDatabases({ session, observed }: Situation): Promis
 }
 
 /**
- * Saves the data of the cluster that a restore replaces, so that the restore can be undone. `present.how` says in which
- * way. `ask` confirms the restore, and gets the snapshot to show which keys change. Returns the database to download
- * after the restore, if any.
+ * Keeps the data of the cluster that a restore replaces, so that the restore can be undone. `present.how` says in which
+ * way. `snapshot` is the result of `savePresent`. Returns the database to download after the restore, if any.
  */
 export async function keepPresent(
-  situation: Situation,
+  { session, observed }: Situation,
   { present, source }: RestoreDecision,
-  ask: (snapshot: string | undefined) => Promise<void>,
+  snapshot: string | undefined,
 ): Promise<Copy | undefined> {
-  const { session, observed } = situation
   const { emit } = session
-  const snapshot = present.how === 'snapshot' ? await savePresent(session) : undefined
-  await ask(snapshot).catch((error: unknown) => {
-    if (snapshot !== undefined) rmSync(snapshot)
-    throw error
-  })
   switch (present.how) {
     case 'snapshot': {
       if (snapshot === undefined) return undefined
@@ -79,8 +71,8 @@ function newPath({ cluster, state }: Session): string {
   return join(state.snapshotFolder(), snapshotName(cluster))
 }
 
-/** A cluster that must be restored may be too damaged for a snapshot. */
-async function savePresent(session: Session): Promise<string | undefined> {
+/** Saves a snapshot of the present data, and returns its path. The cluster may be too damaged for that. */
+export async function savePresent(session: Session): Promise<string | undefined> {
   const { emit, signal } = session
   try {
     return (await takeSnapshot({ ...session, emit: namingUseBackup(emit) }, newPath(session))).file

@@ -9,7 +9,9 @@ import { partitionsOf } from '#observe/partitions.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
 import { notConfirmed } from '#session/confirm.ts'
+import { stepsBeforeRestore } from '../locks/messages.ts'
 import { namesOf } from '../restore/members.ts'
+import { printConsequences } from '../restore/question.ts'
 import type { Situation } from '../restore/situation.ts'
 import type { RestoreDecision } from './decide.ts'
 import { lossLines, type Loss } from './loss.ts'
@@ -46,19 +48,22 @@ export async function askToReplace(
     ...(saved !== undefined && (await compare(saved, decision))),
   })
   const howToCompare = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
-  emit({ type: 'warning', message, next: [...details, ...(present.how === 'later download' ? [howToCompare] : [])] })
   warnOfV2Keys(session, observed)
-  if (!(await ask.typed(questionOf(situation, decision), cluster.name, '--yes'))) throw notConfirmed()
+  printConsequences(session, {
+    source: source.from,
+    lost: [message, ...details, ...(present.how === 'later download' ? [howToCompare] : [])],
+    first: stepsBeforeRestore(decision.locks),
+  })
+  if (!(await ask.typed(questionOf(situation), cluster.name, '--yes'))) throw notConfirmed()
 }
 
-function questionOf({ session: { cluster }, observed, gone }: Situation, { source }: RestoreDecision): string {
+function questionOf({ session: { cluster }, observed, gone }: Situation): string {
   const v2 = v2Sentence(v2KeysOf(observed))
   return [
-    `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')} with the data of ${source.from}.`,
-    'The writes described above are lost.',
+    `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')}.`,
     ...partitionsOf(observed)
       .slice(1)
-      .map(({ hosts }) => `So are the writes that only ${hosts.join(', ')} took as a separate cluster.`),
+      .map(({ hosts }) => `The writes that only ${hosts.join(', ')} took as a separate cluster are lost too.`),
     'The old data is renamed, not deleted.',
     ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),

@@ -11,19 +11,18 @@ import { firstProblems } from '#preflight/first-problems.ts'
 import { checkHostIsFree } from '#preflight/foreign-host.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import type { Session } from '#session/session.ts'
-import type { Planning } from '../plan.ts'
 import { checkDeadHosts } from '../restore/dead-hosts.ts'
 import { checkOldMembers } from '../restore/old-cluster.ts'
-import { checkSameCa } from '../restore/older-pki.ts'
+import { checkSameCa, presentClusterId } from '../restore/older-pki.ts'
 import { startOverAdvice } from '../restore/recorded.ts'
 import { checkSameMembers, type Situation } from '../restore/situation.ts'
 
 /**
  * Finds the reasons not to restore onto these hosts, whatever the snapshot is. `goneHosts` are those that `--gone`
- * declares dead. The commands are for advice: this one again, and this one with `--replace`.
+ * declares dead. The commands are for advice: this one with all dead hosts, and this one with `--replace`.
  */
 export async function checkHosts(
-  situation: Planning,
+  situation: Situation,
   goneHosts: readonly string[],
   { same: sameCommand, replacing: replaceCommand }: { same: string; replacing: string },
 ): Promise<Problem[]> {
@@ -35,12 +34,12 @@ export async function checkHosts(
     observed,
     store,
     clusterId: replacedClusterId,
-    present: existingClusterId,
     settled: settledRecord,
     hasEnded,
   } = situation
   const { cluster } = session
-  const observedOnAllHosts = situation.beforeRestore.observed
+  const observedOnAllHosts = situation.observation.observed
+  const existingClusterId = presentClusterId(fullSession.cluster, observedOnAllHosts, store)
   const isNew = settledRecord === undefined
   const problems = await firstProblems([
     () => (isNew && replacedClusterId === undefined ? checkHostsAreFree(cluster, observed) : []),
@@ -80,7 +79,7 @@ function checkReached(
     .filter(({ name }) => !(hasOthers && goneHosts.includes(name)))
     .flatMap((node) => {
       const advice = hasOthers
-        ? `if this host is dead or switched off, restore without it: ${command}`
+        ? `if this host is dead and cannot start again, restore without it: ${command}`
         : 'if all hosts are lost, enter new ones in the inventory'
       return unreachableProblems(node, observedOnAllHosts, {
         forming: true,

@@ -19,6 +19,11 @@ export interface RestoreSource<Snapshot extends Data = Data> {
   snapshot: Snapshot
 }
 
+/** The data, unless it stays on a host. */
+export function onController({ snapshot }: RestoreSource): SnapshotToRestore | undefined {
+  return 'onHost' in snapshot ? undefined : snapshot
+}
+
 /** The argument of `snapshot restore` and `snapshot test`. Without `file` and `name`, the command picks a backup. */
 export interface SourceArgument {
   file?: (session: Session) => Promise<RestoreSource<SnapshotToRestore>>

@@ -1,15 +1,15 @@
 import { afterEach, expect, test, vi } from 'vitest'
 
+import type { RunEvent } from '#engine/events.ts'
 import type { LocatedRecord } from '#engine/located-record.ts'
-import type { Problem } from '#engine/problem.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import type { Lock } from '#etcd/snapshot/locks.ts'
 import { settleLocks, recordLocks, resumeLocks } from '#features/recovery/locks/confirm.ts'
+import type { LockContext } from '#features/recovery/locks/context.ts'
 import type { RecordedLocks } from '#features/recovery/locks/current.ts'
 import * as presentKeys from '#features/recovery/locks/present.ts'
 import { withFinalLocks } from '#features/recovery/locks/remove.ts'
 import { locksNotRead } from '#features/recovery/locks/stored.ts'
-import type { Planning } from '#features/recovery/plan.ts'
 import type { Data } from '#features/recovery/restore/data.ts'
 import { restorationOf, type Restoration } from '#features/recovery/restore/recorded.ts'
 import * as hostFiles from '#observe/data/host-file.ts'
@@ -33,17 +33,19 @@ const onHost = { host: 'node1', path: '/old.db', sizeBytes: 4096 }
 const record: Restoration = { gone: [], survivors: [], members: '' }
 
 /** A session whose user answers yes to every question. */
-function sessionWith(): { session: Session; output: () => string } {
-  const events: unknown[] = []
+function sessionWith(): { session: Session; output: () => string; left: RunEvent[] } {
+  const events: RunEvent[] = []
+  const left: RunEvent[] = []
   const confirm = (): Promise<boolean> => Promise.resolve(true)
   const session = {
     cluster: { nodes: [] },
     connections: new Map([['node1', {}]]),
     signal: new AbortController().signal,
-    emit: (event: unknown) => events.push(event),
+    changed: new Set(),
+    emit: (event: RunEvent) => ('task' in event ? left : events).push(event),
     ask: { confirm },
   }
-  return { session: session as unknown as Session, output: () => JSON.stringify(events) }
+  return { session: session as unknown as Session, output: () => JSON.stringify(events), left }
 }
 
 interface Setting {
@@ -57,8 +59,8 @@ interface Setting {
 }
 
 function restore({ serves, leader, others = [], earlier, flags = [], isUnreadable }: Setting): {
-  planning: Planning
-  left: Problem[]
+  context: LockContext
+  left: RunEvent[]
   output: () => string
 } {
   const keys = leader === undefined ? undefined : [lock('leader', leader), ...members, ...others]
@@ -73,14 +75,12 @@ function restore({ serves, leader, others = [], earlier, flags = [], isUnreadabl
   )
   const readLocks = () =>
     isUnreadable ? Promise.reject(locksNotRead({ message: 'no space' })) : Promise.resolve(stored)
-  const { session, output } = sessionWith()
+  const { session, output, left } = sessionWith()
   const observed = { hosts: new Map([['node1', { kind: 'reached', etcd: { healthy: serves } }]]) }
-  const left: Problem[] = []
-  const leave = (problems: Problem[]) => left.push(...problems)
   const allowsOldLocks = flags.includes('--allow-old-locks')
   const consents = { allowsOldLocks, allowsRunningPatroni: flags.includes('--allow-running-patroni') }
-  const planning = { session, observed, earlier, clusterId: 'abc', readLocks, leave, ...consents }
-  return { planning: planning as unknown as Planning, left, output }
+  const context = { session, observed, earlier, clusterId: 'abc', readLocks, ...consents }
+  return { context: context as unknown as LockContext, left, output }
 }
 
 test.each<[string, Setting, Data, string]>([
@@ -95,15 +95,15 @@ test.each<[string, Setting, Data, string]>([
   ['the data cannot be parsed', { serves: true }, unparsed, 'locks-not-read'],
   ['the locks cannot be listed', { serves: true, isUnreadable: true }, file, 'locks-not-read'],
 ])('while a member serves, a restore needs a flag, and no yes replaces it, if %s', async (_, setting, data, code) => {
-  await expect(settleLocks(restore(setting).planning, data, undefined)).rejects.toMatchObject({ code })
+  await expect(settleLocks(restore(setting).context, data, undefined)).rejects.toMatchObject({ code })
 })
 
 test.each<[string, Setting]>([
   ['Patroni keeps its leader', { serves: true, leader: 'db1', flags: ['--allow-old-locks'] }],
   ['the risk is accepted', { serves: true, flags: ['--allow-old-locks', '--allow-running-patroni'] }],
 ])('--allow-old-locks restores all locks with the steps for Patroni if %s', async (_, setting) => {
-  const { planning, output } = restore(setting)
-  expect(await settleLocks(planning, file, undefined)).toMatchObject({
+  const { context, output } = restore(setting)
+  expect(await settleLocks(context, file, undefined)).toMatchObject({
     recorded: { locks: undefined, hasPatroni: true },
     leftOut: [],
   })
@@ -112,19 +112,19 @@ test.each<[string, Setting]>([
 
 test('the keys that kube-apiserver writes again cause no warning', async () => {
   const heartbeat = { ...lock('', 'address'), key: '/registry/masterleases/10.0.0.1' }
-  const { planning, output } = restore({ serves: true, leader: 'db1', others: [heartbeat] })
-  await settleLocks(planning, file, undefined)
+  const { context, output } = restore({ serves: true, leader: 'db1', others: [heartbeat] })
+  await settleLocks(context, file, undefined)
   expect(output()).not.toContain('masterleases')
 })
 
 test('a restore names the present locks that the data lacks, and gives its advice for clients, only once', async () => {
-  const { planning, output } = restore({
+  const { context, output } = restore({
     serves: true,
     leader: 'db1',
     others: [{ ...lock('', ''), key: '/locks/migrate/1' }],
   })
-  const before = await settleLocks(planning, file, undefined)
-  expect((await settleLocks(planning, file, undefined, before)).recorded.vaultWaitS).toBeUndefined()
+  const before = await settleLocks(context, file, undefined)
+  expect((await settleLocks(context, file, undefined, before)).recorded.vaultWaitS).toBeUndefined()
   expect(output().match(/notice: [^"]*|a lease or a cache/g)).toEqual([
     'notice: /locks/migrate/1, /service/db/members/db1, /service/db/members/db2',
     'a lease or a cache',
@@ -132,17 +132,17 @@ test('a restore names the present locks that the data lacks, and gives its advic
 })
 
 test('etcd stays down until a running Vault has lost its lease', async () => {
-  const { planning } = restore({
+  const { context } = restore({
     serves: true,
     leader: 'db1',
     others: [{ ...lock('', ''), key: '/vault/core/lock/1' }],
   })
-  expect((await settleLocks(planning, file, undefined)).recorded.vaultWaitS).toBe(37)
+  expect((await settleLocks(context, file, undefined)).recorded.vaultWaitS).toBe(37)
 })
 
 test('in an outage, a restore prints the steps for Patroni and records the time of the data', async () => {
-  const { planning, left, output } = restore({ serves: false })
-  const recorded = recordLocks(planning, await settleLocks(planning, file, '2020-01-01T00:00:00Z'))
+  const { context, left, output } = restore({ serves: false })
+  const recorded = recordLocks(context, await settleLocks(context, file, '2020-01-01T00:00:00Z'))
   expect(recorded).toEqual({ locks: { current: '0', timeMs: Date.UTC(2020, 0) }, hasPatroni: true })
   expect(output()).toContain('before the restore, stop every Patroni')
   expect(left).toEqual([])
@@ -152,20 +152,20 @@ test.each<[Setting, Data]>([
   [{ serves: false }, unparsed],
   [{ serves: false, isUnreadable: true }, file],
 ])('in an outage, unknown locks do not stop a restore, but remain as a problem: %j', async (setting, data) => {
-  const { planning, left } = restore(setting)
-  expect(recordLocks(planning, await settleLocks(planning, data, undefined))).toEqual({})
-  expect(left).toMatchObject([{ error: { code: 'locks-not-read' }, warning: true }])
+  const { context, left } = restore(setting)
+  expect(recordLocks(context, await settleLocks(context, data, undefined))).toEqual({})
+  expect(left).toMatchObject([{ type: 'warning', code: 'locks-not-read' }])
 })
 
 test('a resumed restore prints the steps for Patroni again', () => {
-  const { planning, output } = restore({ serves: false })
-  resumeLocks(planning, { ...record, hasPatroni: true })
+  const { context, output } = restore({ serves: false })
+  resumeLocks(context, { ...record, hasPatroni: true })
   expect(output()).toMatch(/stop every Patroni/)
 })
 
 test('a resumed restore obeys --allow-old-locks only if the members cannot get different data', () => {
-  const { planning } = restore({ serves: false, flags: ['--allow-old-locks'] })
-  expect([resumeLocks(planning, { ...record, onHost }), resumeLocks(planning, record)]).toStrictEqual([
+  const { context } = restore({ serves: false, flags: ['--allow-old-locks'] })
+  expect([resumeLocks(context, { ...record, onHost }), resumeLocks(context, record)]).toStrictEqual([
     { locks: undefined },
     {},
   ])
@@ -173,20 +173,14 @@ test('a resumed restore obeys --allow-old-locks only if the members cannot get d
 
 async function finalCheck(
   locks: RecordedLocks,
-): Promise<{ current: string | undefined; output: string; left: Problem[] }> {
+): Promise<{ current: string | undefined; output: string; left: RunEvent[] }> {
   vi.spyOn(hostLocks, 'withLocks').mockResolvedValue(undefined)
   vi.spyOn(hostFiles, 'findFile').mockResolvedValue({ ...onHost, inode: '1' })
-  const { session, output } = sessionWith()
+  const { session, output, left } = sessionWith()
   const locatedRecord = {
     operation: { args: { locks, oldUsers: { databases: [onHost] } } },
   } as unknown as LocatedRecord
-  const left: Problem[] = []
-  const final = await withFinalLocks(
-    session,
-    locatedRecord,
-    () => Promise.resolve(stored),
-    (problems) => left.push(...problems),
-  )
+  const final = await withFinalLocks(session, locatedRecord, () => Promise.resolve(stored))
   return { current: restorationOf(final.operation).locks?.current, output: output(), left }
 }
 
@@ -201,7 +195,7 @@ test('a run that finds the members stopped keeps the decision that an interrupte
   const locks = { current: '1', presentAt: 9 }
   const earlier = { ...record, locks, source: { label: '', revision: 2, sha256: 'aa' } }
   const decided = async (sha256: string): Promise<unknown> =>
-    (await settleLocks(restore({ serves: false, earlier }).planning, { ...file, sha256 }, undefined)).recorded.locks
+    (await settleLocks(restore({ serves: false, earlier }).context, { ...file, sha256 }, undefined)).recorded.locks
   expect([await decided('aa'), await decided('bb')]).toEqual([locks, { current: '0' }])
 })
 
@@ -211,7 +205,5 @@ test('the final check leaves out a lock that has changed, and reports if it coul
   lastWrites.mockRejectedValue(new BrokenDatabase('it has too many new writes'))
   const { current, left } = await finalCheck({ current: '1', presentAt: 9 })
   expect(current).toBe('1')
-  expect(left.map(({ error }) => error.message)).toEqual([
-    expect.stringMatching(/could not be read.*\/service\/db\/leader/),
-  ])
+  expect(left).toMatchObject([{ message: expect.stringMatching(/could not be read.*\/service\/db\/leader/) as string }])
 })

@@ -2,15 +2,10 @@ import { expect, test } from 'vitest'
 
 import { DeployError } from '#base/errors.ts'
 import type { Problem } from '#engine/problem.ts'
-import {
-  checkNoLeader,
-  checkQuorumIsLost,
-  checkSameRecovery,
-  checkStillStopped,
-} from '#features/recovery/recover/refusals.ts'
+import { checkNoLeader, checkQuorumIsLost, checkSameRecovery } from '#features/recovery/recover/refusals.ts'
 import { checkDeadHostNames, checkSilent, checkStillConnected } from '#features/recovery/restore/dead-hosts.ts'
 import { countMembers, missingMembers, namesOf, oldMembers } from '#features/recovery/restore/members.ts'
-import { isUntouched } from '#features/recovery/restore/recorded.ts'
+import { checkStillStopped } from '#features/recovery/restore/old-cluster.ts'
 import type { ObservedHost, ObservedState, ReachedHost } from '#observe/state.ts'
 import { checkClusterId } from '#preflight/data/other-cluster.ts'
 import { coded, type Facts } from '../../../../facts.ts'
@@ -112,16 +107,6 @@ test('members are missing also if the inventory and pki/ no longer have them', (
     'node2',
     'node3',
   ])
-})
-
-test.each<[string, ObservedHost, boolean]>([
-  ['has its old data', withData(), true],
-  ['has renamed its data', empty, false],
-  ['has the data of the new cluster', { ...ofAnother, formed: undefined }, false],
-  ['has data that was restored by hand', ofAnother, true],
-  ['does not answer', away, false],
-])('whether the source may be chosen again if a survivor %s', (_, second, result) => {
-  expect(isUntouched(of, { survivors: ['node1', 'node2'], clusterId: 'cc' }, observed(withData(), second))).toBe(result)
 })
 
 test.each<[string | undefined, boolean, string]>([

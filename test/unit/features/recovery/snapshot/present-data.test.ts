@@ -8,7 +8,7 @@ import { DeployError } from '#base/errors.ts'
 import type { Restoration } from '#features/recovery/restore/recorded.ts'
 import type { Situation } from '#features/recovery/restore/situation.ts'
 import type { RestoreDecision } from '#features/recovery/snapshot/decide.ts'
-import { keepPresent } from '#features/recovery/snapshot/present-data.ts'
+import { keepPresent, savePresent } from '#features/recovery/snapshot/present-data.ts'
 import { finishWithUndo } from '#features/recovery/snapshot/undo.ts'
 import { findFile, readPages } from '#observe/data/host-file.ts'
 import { takeSnapshot } from '#snapshots/take.ts'
@@ -52,7 +52,7 @@ async function undoAfterRestore(inodeAt: string): Promise<{ note: string; conten
   }
   const now = { session, observed: reading().observed, gone: [] } as unknown as Situation
   const decision = { present: { how: 'snapshot', databases: [database] } } as unknown as RestoreDecision
-  const copy = await keepPresent(now, decision, () => Promise.resolve())
+  const copy = await keepPresent(now, decision, await savePresent(now.session))
   await finishWithUndo(now, { copy } as Restoration, { request: 'other' })
   const note = messages.at(-1) ?? ''
   return { note, content: readFileSync(/--replace (\S+)$/.exec(note)?.[1] ?? '', 'utf8') }
