@@ -1,4 +1,5 @@
 import { fstatSync } from 'node:fs'
+import { posix } from 'node:path'
 
 import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
@@ -51,12 +52,22 @@ export function parseHostFile(
   data: string,
 ): Omit<Required<HostFile>, 'host'> | undefined {
   const [, inode, size, path = ''] = /^(\d{1,20}) (\d{1,15}) (.*)\n?$/.exec(output) ?? []
-  const isRenamed = path.startsWith(data) && /^\/member\.\d[\w.-]{0,60}\/snap\/db$/.test(path.slice(data.length))
+  const [, name] = /^\/member\.\d[\w.-]{0,60}\/snap\/([^/]+)$/.exec(path.slice(data.length)) ?? []
+  const isRenamed = path.startsWith(data) && name === posix.basename(known)
   return inode !== undefined && (path === known || isRenamed) ? { path, sizeBytes: Number(size), inode } : undefined
 }
 
 export function databaseOf(cluster: Cluster, name: NodeName): string {
   return databaseFile(clusterOn(cluster, name))
+}
+
+/**
+ * The path for the copy of a stopped member's database to which its log was applied. It lies beside the database, so it
+ * is renamed with it. If the member starts again instead, the copy is outdated, and etcd 3.4 and later delete it, like
+ * every file there whose name begins with `tmp`.
+ */
+export function appliedCopyOf(database: string): string {
+  return `${posix.dirname(database)}/tmp-with-log.db`
 }
 
 /** The databases that the members of these hosts have now. */

@@ -1,5 +1,7 @@
 import { crc32, gzipSync } from 'node:zlib'
 
+import { storedMembers } from '#etcd/snapshot/stored-members.ts'
+import { entry, logFile } from '../../unit/etcd/log-file.ts'
 import { fileOf, storeIn } from '../model/database-file.ts'
 import { textOf } from '../model/files.ts'
 import type { Data, Machine } from '../model/world.ts'
@@ -27,6 +29,14 @@ export const readingDatabases: Models = {
       text += file.toString('latin1', position, position + length)
     }
     return text
+  },
+  // In the model, a database has all of its log.
+  'features/recovery/recover/read-log.sh': ({ machine, args: [folder = ''] }) => {
+    const path = folder.replace(/wal$/, 'snap/db')
+    const file = bytesAt(machine, path)
+    const { index } = storedMembers((at, length) => file.subarray(at, at + length), file.length)
+    const log = logFile([entry(1, Number(index))], dataAt(machine, path))
+    return `1 ${log.length} ${'0'.repeat(16)}-${'0'.repeat(16)}.wal\n${gzipSync(log).toString('latin1')}`
   },
   'transfer/send-piece.sh': (call) => (call.args[3] ? gzipSync(pieceOf(call)) : pieceOf(call)).toString('latin1'),
 }

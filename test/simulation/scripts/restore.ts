@@ -22,7 +22,7 @@ export const restoring: Models = {
     const access = takeAccess(call)
     return linesOf([access.connects() && !access.logIn().wantsUser && String(call.machine.data?.store.keys.length)])
   },
-  'features/recovery/recover/apply-log.sh': (call) => {
+  'features/recovery/recover/look-for-leader.sh': (call) => {
     const { machine, args } = call
     startUnit(call, machine, args[3] ?? '')
     if (machine.process === undefined) throw new ScriptFailure(machine.crash?.message ?? '', '', 7)

@@ -1,43 +1,39 @@
-# Starts a member so that it applies the committed entries of its log to its database. Exits with 7 if the member cannot run.
-# Without quorum, etcd answers no client, and SIGTERM ends it without a last commit. So this script waits until raft runs and the database
-# has stopped changing. Arguments: database, seconds without a change, seconds for a start, then those of use-member.sh.
+# Lets etcd apply a stopped member's log to a copy of its database, and changes none of the member's files. The copy of the log gets closing
+# records, which commit all entries and then make etcd exit (see log-end.ts). The controller checks the result.
+# Arguments: etcd; the member's directories `snap` and `wal`; a directory to work in; the path for the result; the name of the newest file of
+# the log, and its used bytes; the records in base64; seconds to allow.
 
-database=$1 needed=$2 patience=$3; shift 3
-. ../../../observe/use-member.sh
-. ../../../steps/scripts/member-works.sh
+. ../../../observe/disk/report-readers.sh
+etcd=$1 snap=$2 wal=$3 work=$4 result=$5 newest=$6 used=$7 records=$8 patience=$9
+# etcd takes the same lock, so the member cannot run meanwhile.
+exec 4<"$snap/db"
+flock -s -w 10 4 || { echo "a process still uses $snap/db" >&2; exit 1; }
+rm -rf -- "$work" "$result"
+trap 'end_report; rm -rf -- "$work"' EXIT
+trap 'exit 1' HUP INT TERM
+mkdir -p -- "$work/member/snap" "$work/member/wal"
 
-cannot_run() {
-  journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | grep -iE 'panic|fatal|refusing| C \|' | tail -n 1 | cut -c1-400 >&2
-  exit 7
-}
-runs_raft() {
-  journalctl -b -u "$unit" "_PID=$pid" -n 200 --no-pager -o cat 2>/dev/null | grep -qE 'starting a new election|failed to publish|publish error'
-}
-# Its file does not change while it loads, which takes minutes for gigabytes. It gets a second for each 2 MB.
-still_loads() { [ "$seconds" -lt $((patience + ${now##* } / 2000000)) ] && works_this_second && seconds=$((seconds + 1)) && report_life; }
-read_unit
-if [ "$pid" = 0 ]; then
-  systemctl reset-failed "$unit" 2>/dev/null || :
-  systemctl restart --no-block "$unit" || exit 7
-fi
-seconds=0 quiet=0 first='' before='' has_begun=''
-while [ "$quiet" -lt "$needed" ]; do
-  sleep 1
-  seconds=$((seconds + 1))
-  read_unit
-  # It has found a leader, which the next check reports.
-  [ "$active" != active ] || exit 0
-  [ "$pid" = "${first:-$pid}" ] || cannot_run
-  if [ "$pid" = 0 ]; then
-    if [ -z "$job" ] || [ "$sub" = auto-restart ] || [ "$seconds" -gt "$patience" ]; then cannot_run; fi
-    continue
-  fi
-  first=$pid
-  now=$(stat -c '%y %s' "$database")
-  if [ "$has_begun" ] && [ "$now" = "$before" ]; then quiet=$((quiet + 1)); else quiet=0; fi
-  before=$now
-  if [ "$has_begun" = surely ] || runs_raft; then has_begun=surely
-  # A member may write its messages to a file instead.
-  elif [ "$seconds" -gt "$patience" ] && ! still_loads; then has_begun=probably
-  else has_begun='' quiet=0; fi
+# A file *.snap.db is a database from the leader that was about to replace the member's own.
+for file in "$snap/db" "$snap"/*.snap "$snap"/*.snap.db; do
+  [ ! -e "$file" ] || cp -p --reflink=auto -- "$file" "$work/member/snap"
 done
+# etcd only reads the older files.
+ln -s -- "$wal"/*.wal "$work/member/wal"
+rm -- "$work/member/wal/$newest"
+{ head -c "$used" -- "$wal/$newest"; printf %s "$records" | base64 -d; } >"$work/member/wal/$newest"
+
+# None of the member's settings apply. This etcd has the member's ID, so it must talk to nobody: it listens only on sockets in `work`, and
+# dials its peers through a proxy that cannot exist.
+report_readers "$(stat -Lc %s -- "$snap/db")" "$work"
+code=0
+(
+  cd "$work"
+  exec timeout -s KILL "$patience" env -i HTTP_PROXY=http://127.0.0.1:0 HTTPS_PROXY=http://127.0.0.1:0 ETCD_UNSUPPORTED_ARCH=arm64 \
+    ETCD_MAX_LEARNERS=1000 "$etcd" --data-dir "$work" --quota-backend-bytes=-1 --listen-peer-urls unix://peers:0 \
+    --listen-client-urls unix://clients:0 --advertise-client-urls unix://clients:0
+) >"$work/log" 2>&1 3<&- 4<&- 8<&- 9<&- || code=$?
+cause=$(grep -aE -m 1 '^(panic|fatal error)|"level":"(panic|fatal)"| C \| ' "$work/log" || tail -n 1 "$work/log")
+echo "etcd ended with $code: $(printf %s "$cause" | sed 's/,"stacktrace":.*//' | cut -c1-400)" >&2
+# A removed member exits with 0 or 1.
+[ "$code" -le 1 ] || exit 1
+move_file "$work/member/snap/db" "$result"

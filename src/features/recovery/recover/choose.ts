@@ -1,9 +1,11 @@
 import { refusedError, type DeployError } from '#base/errors.ts'
 import { suggest, type Suggestion } from '#base/suggest.ts'
+import type { LogPosition } from '#etcd/log-end.ts'
 
 /**
  * Data from which `recover` can form the new cluster. A survivor is a member whose host answers and has its database.
- * Sources are compared by revision, not by raft term, as every failed election raises the term.
+ * Sources are compared by revision, and survivors also by the last entries of their logs. A member's own raft term
+ * says nothing, as every failed election raises it.
  */
 export interface RecoverySource {
   kind: 'survivor' | 'backup' | 'file'
@@ -19,6 +21,16 @@ export interface RecoverySource {
   isOfOtherCluster?: boolean
   /** Why this data may be damaged. Then the user must choose the source. */
   doubt?: string | undefined
+  /** The end of a survivor's log, up to which its data was applied. */
+  log?: SourceLog | undefined
+  /** A backup that may be of a member whose log is lost. */
+  isOfLostMember?: boolean
+}
+
+export interface SourceLog extends LogPosition {
+  clusterId: string
+  /** The number of applied entries of which the member did not know whether they were committed. */
+  unconfirmed: number
 }
 
 /**
@@ -50,8 +62,8 @@ export function surelyNewest<T extends RecoverySource>(sources: readonly T[]): T
 
 /** Whether this is a survivor, and no source of its cluster is newer. */
 export function isPresentData(source: RecoverySource, all: readonly RecoverySource[]): boolean {
-  const isNewer = ({ revision = 0, isOfOtherCluster }: RecoverySource): boolean =>
-    isOfOtherCluster !== true && revision > (source.revision ?? 0)
+  const isNewer = (other: RecoverySource): boolean =>
+    other.isOfOtherCluster !== true && rankOf(other, all) > rankOf(source, all)
   return source.kind === 'survivor' && source.isOfOtherCluster !== true && !all.some(isNewer)
 }
 
@@ -75,8 +87,33 @@ export function newestSourcesFirst<T extends RecoverySource>(sources: readonly T
   return sources
     .filter(({ revision }) => revision !== undefined)
     .toSorted(
-      (a, b) => (b.revision ?? 0) - (a.revision ?? 0) || Number(b.kind === 'survivor') - Number(a.kind === 'survivor'),
+      (a, b) =>
+        rankOf(b, sources) - rankOf(a, sources) ||
+        Number(b.kind === 'survivor') - Number(a.kind === 'survivor') ||
+        (b.log?.term ?? 0) - (a.log?.term ?? 0) ||
+        (b.log?.index ?? 0) - (a.log?.index ?? 0),
     )
+}
+
+/** The revision by which a source is compared. */
+function rankOf(source: RecoverySource, all: readonly RecoverySource[]): number {
+  return isOverruled(source, all) ? committedRevision(source) : (source.revision ?? 0)
+}
+
+/**
+ * Whether the last writes of this survivor do not count, because another one has an entry of a later leader. That
+ * leader had every acknowledged write. A former leader that was cut off may have any number of others.
+ */
+function isOverruled({ log }: RecoverySource, all: readonly RecoverySource[]): boolean {
+  if (log === undefined || log.unconfirmed === 0) return false
+  return all.some(
+    (other) => other.revision !== undefined && other.log?.clusterId === log.clusterId && other.log.term > log.term,
+  )
+}
+
+/** The cluster has surely reached this revision with the same writes, as an entry raises it by at most one. */
+function committedRevision({ revision = 0, log }: RecoverySource): number {
+  return revision - (log?.unconfirmed ?? 0)
 }
 
 /** Returns the reason why the user must choose the source, or undefined if `newest` can be taken. */
@@ -84,17 +121,27 @@ function doubtAbout(newest: RecoverySource, sources: readonly RecoverySource[]):
   const doubted = sources.filter(({ doubt }) => doubt !== undefined).map(({ name }) => name)
   // A survivor with the same revision, but other data.
   const rival = sources.find(
-    ({ kind, revision, keys, sum }) =>
-      kind === 'survivor' && revision === newest.revision && (keys !== newest.keys || sum !== newest.sum),
+    (other) =>
+      other.kind === 'survivor' &&
+      other.revision === newest.revision &&
+      (other.keys !== newest.keys || other.sum !== newest.sum) &&
+      !isOverruled(other, sources),
   )
   // If the checksums prove a difference, report that instead of a doubt. A survivor that differs from a running one
   // cannot start and is doubted for that, although either of the two may be the damaged one.
   const isCompared = rival?.sum !== undefined && newest.sum !== undefined
   if (doubted.length > 0 && !isCompared)
     return `the data of ${doubted.join(', ')} may be damaged, so you must choose the source`
+  if (rival !== undefined)
+    return `${newest.name} and ${rival.name} have different keys or values at the same revision, so you must choose the source`
+  // A backup has only committed writes, but no log that would show whether they are those of the survivor.
+  const backup = sources.find(
+    ({ isOfLostMember, isOfOtherCluster, revision = 0 }) =>
+      isOfLostMember === true && isOfOtherCluster !== true && revision > committedRevision(newest),
+  )
   return (
-    rival &&
-    `${newest.name} and ${rival.name} have different keys or values at the same revision, so you must choose the source`
+    backup &&
+    `the last writes of ${newest.name} may never have been committed, and ${backup.label} may have others, so you must choose the source`
   )
 }
 

@@ -29,7 +29,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
 import { withAllPartitions } from '#observe/partitions.ts'
-import { reached, type ObservedState } from '#observe/state.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { examineDatabases, warnOfUncompared } from '../on-hosts/examine-databases.ts'
@@ -62,8 +62,15 @@ export interface SourceSearch {
 /**
  * A source with what is needed to get its data: a `backup` on a host, or a `point`, which is a backup with a journal to
  * replay or a copy in a local directory. `data` is set once it has been read. `remarks` are printed if it is used.
+ * `renamed` is the path of a survivor's database that is no longer in `member`.
  */
-export type SourceCandidate = RecoverySource & { backup?: BackupJson; remarks?: Problem[]; data?: Data; point?: Point }
+export type SourceCandidate = RecoverySource & {
+  backup?: BackupJson
+  remarks?: Problem[]
+  data?: Data
+  point?: Point
+  renamed?: string
+}
 
 /**
  * Lists the sources of data from which `recover` could rebuild the cluster: the survivors, the newest backups of this
@@ -73,8 +80,9 @@ export async function findSources(session: Session, search: SourceSearch): Promi
   const { clusterId, from, skipHashCheck } = search
   const survivors = await survivorsWithData(session, search)
   const renamed = await findRenamedData(session, search, survivors)
+  const namesWithData = [...survivors, ...renamed].map(({ name }) => name)
   // If `--from` names a local file, drop a backup of that name, so that a host cannot substitute its own data.
-  const backupSources = (await findBackupSources(session, search, survivors.length + renamed.length)).filter(
+  const backupSources = (await findBackupSources(session, search, namesWithData)).filter(
     ({ name }) => name !== from || !existsSync(from),
   )
   const sources = [...survivors, ...renamed, ...backupSources]
@@ -167,29 +175,29 @@ async function findRenamedData(
   })
   const examined = await examineDatabases(session, locations)
   warnOfUncompared(session, examined)
-  return locations.flatMap(({ host, isOfOtherCluster }, index): SourceCandidate[] => {
+  return locations.flatMap(({ host, path, isOfOtherCluster }, index): SourceCandidate[] => {
     const result = examined[index]
     const label = `renamed data of ${host}${isOfOtherCluster ? ', of an earlier cluster' : ''}`
     return result === undefined || 'broken' in result
       ? []
-      : [{ ...result, kind: 'survivor', name: host, label, isOfOtherCluster }]
+      : [{ ...result, kind: 'survivor', name: host, label, isOfOtherCluster, renamed: path }]
   })
 }
 
 async function findBackupSources(
   session: Session,
-  { clusterId, from, journal }: SourceSearch,
-  survivorCount: number,
+  { observed, clusterId, from, journal }: SourceSearch,
+  survivors: readonly NodeName[],
 ): Promise<SourceCandidate[]> {
   if (session.cluster.backup === undefined) return []
   const { backups: all, unread } = await readListing(session)
   const currentBackup = newestGood(all, clusterId)
-  if (currentBackup === undefined && survivorCount === 0 && from === undefined)
+  if (currentBackup === undefined && survivors.length === 0 && from === undefined)
     refuseUnknown(unread, 'a backup of this cluster')
   // Right after a restore, the backups of the previous cluster may be the only ones.
   const previousBackup = newestGood(all.filter((backup) => backup.clusterId !== clusterId))
   const archive = archiveOnHosts(session, all)
-  if (survivorCount === 0) await warnOfLoneJournals(session, archive, clusterId)
+  if (survivors.length === 0) await warnOfLoneJournals(session, archive, clusterId)
   // The backup onto which the journal is replayed.
   const base = currentBackup ?? previousBackup
   const wantsJournal = journal && base !== undefined && (from === undefined || from === nameWithJournal(base))
@@ -200,7 +208,11 @@ async function findBackupSources(
     const isOfOtherCluster = base !== currentBackup
     if (!isOfOtherCluster || from !== undefined) reportReplay(session, base, replay, true)
     const label = `${source.label}${isOfOtherCluster ? ', of an earlier cluster' : ''}`
-    withJournal.push({ ...source, label, isOfOtherCluster, remarks: backupRemarks(base, all) })
+    // Each host has the journal of its own member.
+    const isOfLostMember = [base.member, ...reachedHosts(observed).map(([name]) => name)].some(
+      (name) => !survivors.includes(name),
+    )
+    withJournal.push({ ...source, label, isOfOtherCluster, isOfLostMember, remarks: backupRemarks(base, all) })
   }
   const withoutJournal = all
     .filter((backup) => backup === currentBackup || backup === previousBackup || backup.name === from)
@@ -209,7 +221,8 @@ async function findBackupSources(
       const isOfOtherCluster = backup.clusterId !== clusterId
       const label = `backup ${name}${isOfOtherCluster ? ' of an earlier cluster' : ''}`
       const remarks = backupRemarks(backup, all)
-      return { kind: 'backup', name, label, revision, keys, isOfOtherCluster, backup, remarks }
+      const isOfLostMember = !survivors.includes(backup.member)
+      return { kind: 'backup', name, label, revision, keys, isOfOtherCluster, isOfLostMember, backup, remarks }
     })
   return [...withJournal, ...withoutJournal]
 }

@@ -1,5 +1,5 @@
-# Stops a member whose database is complete. After SIGTERM, etcd waits up to 7 s for the requests of its clients, which cannot end without a
-# leader. Argument: the unit.
+# Stops a member that has no leader. After SIGTERM, etcd waits up to 7 s for the requests of its clients, which cannot end without one.
+# Argument: the unit.
 
 systemctl stop --no-block "$1"
 sleep 0.2

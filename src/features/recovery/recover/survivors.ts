@@ -1,18 +1,21 @@
 import { shellFile } from '#base/shell-file.ts'
+import { layoutOf } from '#deployed/layout.ts'
 import type { EtcdChange } from '#desired/state.ts'
 import { hostOf } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import { parseEndpointStatus } from '#etcd/etcdctl-output.ts'
+import { envValues } from '#etcd/settings/env-file.ts'
 import { storedRevision } from '#etcd/snapshot/locks.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { databaseOf, readDatabasesOn, readPages } from '#observe/data/host-file.ts'
+import { readDatabasesOn, readPages } from '#observe/data/host-file.ts'
 import { hasCompleteData, survivorsOf } from '#observe/data/member-data.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { observeHosts } from '#observe/hosts.ts'
+import { waitsForPeers } from '#observe/members.ts'
 import { withAllPartitions } from '#observe/partitions.ts'
 import { reached, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
@@ -22,13 +25,13 @@ import { changeHosts, stopMembers, throwAll } from '../restore/stop-members.ts'
 import { checkNoLeader } from './refusals.ts'
 
 /**
- * Prepares the survivors of a lost quorum (the members whose hosts answer and have their database), so that `recover`
- * can compare their data. Each ends up stopped, with its write-ahead log applied to its database; for that, stopped
- * ones are started once. Returns the reason for each survivor whose database cannot be trusted.
+ * Stops the survivors of a lost quorum (the members whose hosts answer and have their database), so that `recover` can
+ * compare their data. Refuses if one of them has a leader; to find that out, stopped ones are started once. Returns
+ * the reason for each survivor whose database cannot be trusted.
  *
  * The caller holds the locks of the hosts. If the cluster has split, `partition` has the side that the user has chosen.
  */
-export async function settleSurvivors(
+export async function stopSurvivors(
   session: Session,
   before: ObservedState,
   partition?: readonly NodeName[],
@@ -45,19 +48,14 @@ export async function settleSurvivors(
     // The peers of a removed member would make it exit at once, and they have all the data that it had.
     if (isListedAsRemoved(hostState, survivors, before)) return []
     if (hasCompleteData(clusterOn(cluster, node), hostState))
-      return [
-        startOnce(cluster, node, () => doubts.set(node.name, 'it cannot start, so its log may have later writes')),
-      ]
+      return [startOnce(cluster, node, hostState, () => doubts.set(node.name, 'it cannot start'))]
     doubts.set(node.name, 'its log is missing')
     return []
   })
   // A member that cannot start is no error: it is among the doubts.
   throwAll((await changeHosts(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const [leaderless, storedRevisions] = await Promise.all([
-    starts.length === 0 ? stillLeaderless(session, before) : undefined,
-    Promise.all(survivors.map((name) => revisionInFile(session, name))),
-  ])
+  const leaderless = starts.length === 0 ? await stillLeaderless(session, before) : undefined
   const observed = leaderless ?? (await observeHosts(session))
   refuse(session, [
     ...unreachableHosts(cluster, observed),
@@ -66,9 +64,10 @@ export async function settleSurvivors(
   for (const name of survivors)
     if (reached(observed, name)?.etcd?.status?.errors.some((error) => error.includes('CORRUPT')) === true)
       doubts.set(name, 'it reports the alarm CORRUPT')
-  // Members whose database is complete are killed, as a graceful stop without a leader takes seconds.
-  const fullyStored = survivors.filter((name, index) => hasStoredAll(reached(observed, name), storedRevisions[index]))
-  const kills = fullyStored.map((name) => stopAtOnce(cluster, name))
+  // A graceful stop without a leader takes seconds. What a killed member has not stored yet is in its log.
+  const kills = survivors
+    .filter((name) => waitsForPeers(reached(observed, name)))
+    .map((name) => stopAtOnce(cluster, name))
   // Batches of changes (waves) are numbered from 1. The starts and the kills each take a number unless there are none.
   const wave = starts.length === 0 ? 1 : 2
   throwAll(await changeHosts(session, kills, wave))
@@ -81,18 +80,6 @@ export async function settleSurvivors(
 export async function revisionInFile(session: Session, host: NodeName): Promise<number | undefined> {
   const [database] = await readDatabasesOn(session, [host])
   return database && unlessFailing(session, readPages(session, database, storedRevision))
-}
-
-/**
- * Whether a member without a leader has written all that it has to its database, whose revision is `stored`. Changes of
- * leases and users do not show in the revision, but etcd writes them within 100 ms unless its batch interval is set.
- */
-export function hasStoredAll(hostState: ReachedHost | undefined, stored: number | undefined): boolean {
-  const status = hostState?.etcd?.status
-  if (hostState?.process === undefined || status === undefined || stored === undefined) return false
-  const isIdle = status.leader === undefined && status.raftAppliedIndex === status.raftIndex
-  const writesSoon = hostState.process.environment['ETCD_BACKEND_BATCH_INTERVAL'] === undefined
-  return isIdle && writesSoon && Math.max(1, stored) >= status.revision
 }
 
 function stopAtOnce({ service }: Cluster, host: NodeName): EtcdChange {
@@ -152,15 +139,21 @@ function isListedAsRemoved({ logIds }: ReachedHost, survivors: readonly NodeName
   })
 }
 
-function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdChange {
-  const what = 'let the member apply its log'
+function startOnce(cluster: Cluster, node: Node, { files }: ReachedHost, onCannotRun: () => void): EtcdChange {
+  const what = 'let the member look for a leader'
+  // The member starts with the settings on its host, which may be older than the inventory.
+  const settings = envValues(files.get(layoutOf(cluster).env)?.text ?? '')
+  const port = Number(/:(\d+)$/.exec(settings['ETCD_LISTEN_PEER_URLS'] ?? '')?.[1] ?? node.peer.port)
+  const hexPort = port.toString(16).toUpperCase().padStart(4, '0')
+  // A leader sends several heartbeats within the election timeout.
+  const listenS = 1 + Math.ceil((Number(settings['ETCD_ELECTION_TIMEOUT']) || 1000) / 1000)
   const patienceS = Math.ceil(node.timeouts.startMs / 1000)
   return hostChange(node.name, {
     what,
-    why: 'after a crash, its database lacks the last writes',
+    why: 'the old cluster may still serve beyond a broken network',
     script: {
-      text: applyLog,
-      args: [databaseOf(cluster, node.name), String(quietS), String(patienceS), ...memberAccess(cluster, node)],
+      text: lookForLeader,
+      args: [hexPort, String(listenS), String(patienceS), ...memberAccess(cluster, node)],
     },
     timeoutMs: node.timeouts.startMs + 1_800_000,
     explain: (failure) => {
@@ -172,12 +165,8 @@ function startOnce(cluster: Cluster, node: Node, onCannotRun: () => void): EtcdC
   })
 }
 
-/**
- * The log counts as applied once the database is unchanged for this long. etcd commits every 100 ms while it applies.
- */
-const quietS = 3
 const exitCannotRun = 7
 const askStatus = shellFile(import.meta.url, './ask-status.sh')
 const countKeysScript = shellFile(import.meta.url, './count-keys.sh')
 const stopLeaderless = shellFile(import.meta.url, './stop-leaderless.sh')
-const applyLog = shellFile(import.meta.url, './apply-log.sh')
+const lookForLeader = shellFile(import.meta.url, './look-for-leader.sh')

@@ -8,6 +8,7 @@ import { fetchedPath } from '#features/past/api.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { databaseOf, findFile } from '#observe/data/host-file.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
@@ -22,9 +23,10 @@ import { checkRestore } from '../restore/obstacles.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { warnOfStopped } from '../restore/stop-members.ts'
 import { testFile } from '../restore/test-file.ts'
+import { withLogApplied, type CompleteDatabase } from './apply-log.ts'
 import { chooseSource, newestSourcesFirst, recoverySourceText } from './choose.ts'
 import { readSourceData, type SourceCandidate, type SourceSearch } from './sources.ts'
-import { settleSurvivors } from './survivors.ts'
+import { stopSurvivors } from './survivors.ts'
 
 type ChosenData = Required<Pick<Restoration, 'onHost' | 'copy'>> & {
   source: NonNullable<Restoration['source']>
@@ -80,23 +82,22 @@ async function choose(
 ): Promise<Comparison> {
   const { cluster, emit } = session
   // `doubts` has the reason for each survivor whose database cannot be trusted.
-  const doubts = await settleSurvivors(session, observed, side)
+  const doubts = await stopSurvivors(session, observed, side)
   // Read the databases of all survivors, unless `--from` has chosen one, or one `side` of a cluster that has split.
-  const survivorNames = candidates
-    .filter(
-      ({ kind, name, data }) => kind === 'survivor' && data === undefined && (side ?? [from ?? name]).includes(name),
-    )
-    .map(({ name }) => name)
+  const databases = await applyLogs(session, candidates, side ?? (from === undefined ? undefined : [from]))
+  const survivorNames = databases.map(({ host }) => host)
   const copyPathOf = (name: NodeName): string => copyPath(session, clusterId, name)
   const isLarge = staysOnHosts(cluster, expected)
   const hostReadings =
     isLarge || survivorsKeepTheirData(cluster, observed)
-      ? await readOnHosts(session, survivorNames, copyPathOf, { isLarge })
+      ? await readOnHosts(session, databases, copyPathOf, { isLarge })
       : undefined
-  const readings = hostReadings ?? (await readCopies(session, survivorNames, copyPathOf))
+  const readings = hostReadings ?? (await readCopies(session, databases, copyPathOf))
   const examined = candidates.map((source) => {
-    const reading = readings[survivorNames.indexOf(source.name)]
-    return reading === undefined ? source : { ...source, doubt: doubts.get(source.name), ...reading }
+    const index = survivorNames.indexOf(source.name)
+    const { log, doubt } = databases[index] ?? {}
+    const facts = { keys: null, sum: undefined, log, doubt: doubts.get(source.name) ?? doubt, ...readings[index] }
+    return index === -1 ? source : { ...source, ...facts }
   })
   const sources = [...examined, ...readings.flatMap(({ earlierCopy }) => earlierCopy ?? [])]
   // Undefined unless the user has chosen a side.
@@ -116,6 +117,25 @@ async function choose(
   return { chosen: { ...chosen, data }, compared: sources }
 }
 
+/**
+ * Returns the complete databases of the `named` survivors, or of all of this cluster. The logs of the others are
+ * applied too, as the new cluster gets their users, but they may fail.
+ */
+async function applyLogs(
+  session: Session,
+  candidates: readonly SourceCandidate[],
+  named: readonly string[] | undefined,
+): Promise<CompleteDatabase[]> {
+  const survivors = candidates.filter(({ kind }) => kind === 'survivor')
+  const all = survivors.map(async ({ name, renamed, isOfOtherCluster }) => {
+    const applying = withLogApplied(session, { host: name, path: renamed ?? databaseOf(session.cluster, name) })
+    if (named?.includes(name) ?? isOfOtherCluster !== true) return [await applying]
+    await unlessFailing(session, applying)
+    return []
+  })
+  return (await Promise.all(all)).flat()
+}
+
 type SurvivorData = Pick<SourceCandidate, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & {
   earlierCopy?: SourceCandidate
 }
@@ -128,32 +148,34 @@ type CopyPathOf = (name: string) => string
  */
 async function readOnHosts(
   session: Session,
-  names: readonly NodeName[],
+  databases: readonly CompleteDatabase[],
   copyPathOf: CopyPathOf,
   { isLarge }: { isLarge: boolean },
 ): Promise<SurvivorData[] | undefined> {
-  const locations = names.map((host) => ({ host, path: databaseOf(session.cluster, host) }))
-  const all = await examineDatabases(session, locations)
+  const all = await examineDatabases(session, databases)
   if (!isLarge && all.some((each) => 'whyUncompared' in each)) return undefined
   warnOfUncompared(session, all)
   const readings = all.map(async (examined, index) =>
-    'broken' in examined ? withEarlierCopy(session, names[index] ?? '', examined.broken, copyPathOf) : examined,
+    'broken' in examined
+      ? withEarlierCopy(session, databases[index]?.host ?? '', examined.broken, copyPathOf)
+      : examined,
   )
   return Promise.all(readings)
 }
 
 async function readCopies(
   session: Session,
-  names: readonly NodeName[],
+  databases: readonly CompleteDatabase[],
   copyPathOf: CopyPathOf,
 ): Promise<SurvivorData[]> {
   const damaged = new Set<NodeName>()
-  for (const name of names) if (!(await copyDatabase(session, name, copyPathOf(name)))) damaged.add(name)
+  for (const { host, path } of databases)
+    if (!(await copyDatabase(session, host, copyPathOf(host), { path }))) damaged.add(host)
   const read = (name: NodeName): Promise<SurvivorData> =>
     damaged.has(name)
       ? withEarlierCopy(session, name, 'it is damaged', copyPathOf)
       : readCopy(copyPathOf(name), session.signal)
-  return Promise.all(names.map(read))
+  return Promise.all(databases.map(({ host }) => read(host)))
 }
 
 /**

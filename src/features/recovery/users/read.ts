@@ -4,7 +4,7 @@ import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { clockToleranceMs } from '#features/past/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
-import { findFile, readPages, type HostFile, type DatabaseLocation } from '#observe/data/host-file.ts'
+import { appliedCopyOf, findFile, readPages, type HostFile, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
@@ -49,7 +49,10 @@ export async function newestUsers(session: Session, databases: readonly HostFile
     .filter(({ host }) => session.connections.has(host))
     .map(async (database) => {
       const file = await findFile(session, database)
-      return file && readUsersIn(session, file)
+      // After a crash, the last changes may be only in the log, which `recover` has applied to a copy.
+      const copy = file && (await findFile(session, { host: file.host, path: appliedCopyOf(file.path) }))
+      const [users, withLog] = await Promise.all([file, copy].map(async (each) => each && readUsersIn(session, each)))
+      return withLog !== undefined && withLog.revision >= (users?.revision ?? 0) ? withLog : users
     })
   // A host that fails is ignored if another one answers. Otherwise the second `await` throws its error.
   const read = await Promise.all(all.map((each) => unlessFailing(session, each)))
