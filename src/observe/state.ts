@@ -247,6 +247,8 @@ export interface ObservedEtcd {
   lacksLeader?: boolean
   /** Established connections to the peers' ports, as in /proc/net/tcp: `LOCAL REMOTE 01`. Absent if not read. */
   peerConnections?: readonly string[]
+  /** The addresses that this host finds for the DNS names of the other nodes. */
+  resolved?: readonly ResolvedName[]
   /**
    * The member answers serializable reads, but no linearizable ones, as a learner or a member without a leader does.
    */
@@ -260,6 +262,12 @@ export interface ObservedEtcd {
   clusterId: string | undefined
   /** The error of etcdctl, if it failed. */
   trouble: string
+}
+
+/** One address of a DNS name, both in their canonical form. */
+export interface ResolvedName {
+  name: string
+  address: string
 }
 
 /** The state of a host, or undefined if it could not be read. */

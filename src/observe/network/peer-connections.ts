@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
-import { isIP } from 'node:net'
 
 import { layoutOf } from '#deployed/layout.ts'
 import { socketAddressIn } from '#etcd/reported-url.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { canonicalAddress, isAddress } from '#inventory/network/address.ts'
 import { bytesOfIp, canonicalIp } from '#pki/sans.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '../state.ts'
@@ -27,9 +27,21 @@ export function peersToReach(observed: ObservedState, host: NodeName, cutOff: re
     .join(' ')
 }
 
-/** A connection to one of these peer URLs shows that the member runs, even if its own host cannot be read. */
+/**
+ * A connection to one of these peer URLs shows that the member runs, even if its own host cannot be read. A connection
+ * outlives the DNS record by which it was opened. So for a name, it also counts if it leads to no other member.
+ */
 export function hasPeerConnection(observed: ObservedState, urls: readonly string[]): boolean {
-  return reachedHosts(observed).some(([, hostState]) => hasConnectionTo(hostState, urls))
+  const sockets = urls.flatMap((url) => socketAddressIn(url) ?? [])
+  return reachedHosts(observed).some(([, hostState]) =>
+    sockets.some(({ address, port }) => {
+      const remotes = remoteAddresses(hostState, port)
+      const inKernel = (addresses: string[]): Set<string> =>
+        new Set(addresses.map((each) => inKernelFormat(each, hostState)))
+      if (!remotes.isDisjointFrom(inKernel(addressesOf(address, hostState)))) return true
+      return !isAddress(address) && !remotes.isSubsetOf(inKernel(addressesOfOthers(observed, address, hostState)))
+    }),
+  )
 }
 
 /**
@@ -98,7 +110,7 @@ export function reachesPeers(cluster: Cluster, observed: ObservedState, host: No
 
 /**
  * Whether a member has working connections to the peer at these URLs. etcd keeps at least two; a single one may be an
- * attempt that the peer is about to reject. False if a URL has a name, as the connections only show addresses.
+ * attempt that the peer is about to reject. False if the host cannot resolve a name, as connections show addresses.
  */
 export function isConnectedTo(
   cluster: Cluster,
@@ -106,7 +118,7 @@ export function isConnectedTo(
   peerUrls: readonly string[],
 ): boolean {
   const patterns = peerUrls.map((url) => remoteSocketPattern(url, hostState))
-  // Only the pattern for a DNS name begins with a bracket.
+  // Only the pattern for an unresolved name begins with a bracket.
   if (patterns.length === 0 || patterns.some((pattern) => pattern.startsWith('['))) return false
   const isTo = new RegExp(
     `^(${certificateAddressPattern(cluster, hostState) || '[0-9A-F]+'}):.* (${patterns.join('|')}) 01$`,
@@ -124,14 +136,45 @@ export function kernelAddressText(words: string): string {
   return bytes.length === 4 ? bytes.toReversed().join('.') : ''
 }
 
-/** A regular expression for the address and port of this URL in /proc/net/tcp. */
-function remoteSocketPattern(url: string, hostState: Pick<ReachedHost, 'machine'> | undefined): string {
-  const endpoint = socketAddressIn(url)
-  const address = canonicalIp(endpoint?.address ?? '') ?? ''
-  const hexPort = portInHex(endpoint?.port ?? 0)
-  // Only the host can resolve a name to an address.
-  if (isIP(address) === 0) return `[0-9A-F]+:${hexPort}`
-  return `${inKernelFormat(address, hostState)}:${hexPort}`
+/**
+ * A regular expression for the address and port of this URL in /proc/net/tcp. It matches any address if the host cannot
+ * resolve the name.
+ */
+function remoteSocketPattern(url: string, hostState: ReachedHost | undefined): string {
+  const { address = '', port = 0 } = socketAddressIn(url) ?? {}
+  const known = addressesOf(address, hostState).map((each) => inKernelFormat(each, hostState))
+  const pattern = known.length > 1 ? `(${known.join('|')})` : (known[0] ?? '[0-9A-F]+')
+  return `${pattern}:${portInHex(port)}`
+}
+
+/** The address itself, or those to which this host resolves the name. */
+function addressesOf(addressOrName: string, hostState: ReachedHost | undefined): string[] {
+  const canonical = canonicalAddress(addressOrName)
+  if (isAddress(canonical)) return [canonical]
+  return (hostState?.etcd?.resolved ?? []).filter(({ name }) => name === canonical).map(({ address }) => address)
+}
+
+/**
+ * The addresses at which `dialer` reaches the members other than that with the DNS name `name`. Those of their hosts
+ * are included, because DNS may be down.
+ */
+function addressesOfOthers(observed: ObservedState, name: string, dialer: ReachedHost): string[] {
+  const isOther = (address: string): boolean => canonicalAddress(address) !== canonicalAddress(name)
+  const othersIn = (urls: readonly string[]): string[] =>
+    urls.flatMap((url) => socketAddressIn(url)?.address ?? []).filter(isOther)
+  const listed = othersIn((memberList(observed) ?? []).flatMap(({ peerUrls }) => peerUrls))
+  const resolved = (dialer.etcd?.resolved ?? []).map((each) => each.name).filter(isOther)
+  const ofHosts = reachedHosts(observed).flatMap(([, { process, addresses }]) => {
+    const isOfOther = othersIn([process?.environment['ETCD_INITIAL_ADVERTISE_PEER_URLS'] ?? '']).length > 0
+    return isOfOther ? addresses.flatMap(({ address }) => canonicalIp(address) ?? []) : []
+  })
+  return [...[...listed, ...resolved].flatMap((each) => addressesOf(each, dialer)), ...ofHosts]
+}
+
+/** The addresses, in the kernel's format, to whose `port` this host has an established connection. */
+function remoteAddresses({ etcd }: ReachedHost, port: number): Set<string> {
+  const remote = new RegExp(` ([0-9A-F]+):${portInHex(port)} 01$`)
+  return new Set(etcd?.peerConnections?.flatMap((connection) => remote.exec(connection)?.[1] ?? []))
 }
 
 function inKernelFormat(address: string, hostState: Pick<ReachedHost, 'machine'> | undefined): string {

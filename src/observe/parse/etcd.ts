@@ -1,6 +1,8 @@
 import type { ProbeOutput } from '#engine/playbook.ts'
 import { parseEndpointStatus, parseMemberList } from '#etcd/etcdctl-output.ts'
-import type { ObservedEtcd } from '../state.ts'
+import { canonicalAddress } from '#inventory/network/address.ts'
+import { canonicalIp } from '#pki/sans.ts'
+import type { ObservedEtcd, ResolvedName } from '../state.ts'
 import { loginIn, wantsUser } from './login.ts'
 
 /**
@@ -42,6 +44,7 @@ export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): Obs
   // The process that has answered etcdctl. If it is not `mainPid`, it has started between the two scripts.
   const askedPid = answer('process').text
   const hasJustStarted = serves && askedPid !== '' && mainPid !== undefined && (mainPid === '0' || askedPid !== mainPid)
+  const resolved = answer('resolves').text.split('\n').flatMap(resolvedName)
   const trouble = health.code === 0 ? '' : health.text
   return {
     healthy: serves && !hasJustStarted,
@@ -52,6 +55,7 @@ export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): Obs
     peerConnections: answer('connected')
       .text.split('\n')
       .filter((line) => line !== ''),
+    ...(resolved.length > 0 && { resolved }),
     ...(withoutQuorum.code > 0 && tookMs < silenceMs ? { refusesReads: true } : {}),
     ...(withoutQuorum.code === 0 || wantsUser(withoutQuorum.text) ? { answers: true } : {}),
     ...(alarms.code > 0 ? { hidesAlarms: true } : {}),
@@ -60,6 +64,13 @@ export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): Obs
     clusterId: endpoint?.clusterId ?? list?.clusterId,
     trouble: hasJustStarted ? 'it started while its host was read' : trouble,
   }
+}
+
+/** Parses `NAME ADDRESS`. */
+function resolvedName(line: string): ResolvedName[] {
+  const [name = '', text = ''] = line.split(' ')
+  const address = canonicalIp(text)
+  return address === undefined ? [] : [{ name: canonicalAddress(name), address }]
 }
 
 /** A little less than the timeout of etcdctl, 2 s. A read that fails sooner was rejected, not left unanswered. */

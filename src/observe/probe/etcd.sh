@@ -1,10 +1,10 @@
 # Each line begins with the name of its answer, because the answers arrive in any order. Arguments: those of use-member.sh, the ports of
-# the peers, the data directory, then the directory of the log if the release has the v2 API.
+# the peers, their DNS names, the data directory, then the directory of the log if the release has the v2 API.
 
 . ../use-member.sh
 . ./v2-keys.sh
 
-data=$2 v2_wal=${3:-}
+peer_names=$2 data=$3 v2_wal=${4:-}
 tell_v2() { sed -n "s|^/|v2 $1 /|p" | head -n 4; }
 ask_v2_data() { [ -z "$v2_wal" ] || stored_v2_keys "$data" "$v2_wal" "$pid" | tell_v2 stored; }
 ask_v2() {
@@ -60,6 +60,10 @@ ask_status() {
 ask members member list -w json &
 ask_status &
 [ -z "$v2_wal" ] || ask_v2 &
+# Connections show only addresses, and a name may have other addresses here than on the controller.
+for peer_name in $peer_names; do
+  timeout 1 getent ahosts "$peer_name" 2>/dev/null | sed -n "s/^\([^ ]*\)  *STREAM.*/resolves $peer_name \1/p" &
+done
 # Connections to the peers; the kernel's list of sockets is read while etcdctl waits.
 if [ "$1" ]; then
   tell connected "$(grep -shoE "[0-9A-F]+:[0-9A-F]{4} [0-9A-F]+:($1) 01" /proc/net/tcp /proc/net/tcp6)"

@@ -9,6 +9,7 @@ import type { Probe } from '#engine/playbook.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Script } from '#host/host.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
+import { isAddress } from '#inventory/network/address.ts'
 import { listenersOf, withMetricsPort } from '#inventory/network/listeners.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile, reclaimedMark } from '../data/stored-database.ts'
@@ -161,11 +162,19 @@ function constantFactsText({
  * All requests run in parallel, and each takes a few seconds at most.
  */
 export function etcdProbe(cluster: Cluster, node: Node): Probe {
-  const ports = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => portInHex(peer.port))
+  const peers = cluster.nodes.filter(({ name }) => name !== node.name).map(({ peer }) => peer)
+  const ports = new Set(peers.map(({ port }) => portInHex(port)))
+  const names = new Set(peers.map(({ address }) => address).filter((address) => !isAddress(address)))
   const hostCluster = clusterOn(cluster, node)
   // Before 3.6, the log may have keys of the v2 API, for which the script then looks too.
   const v2 = atLeast(cluster.version, '3.6') ? [] : [logDirOf(hostCluster)]
-  const args = [...memberAccess(cluster, node), [...new Set(ports)].join('|'), hostCluster.paths.data, ...v2]
+  const args = [
+    ...memberAccess(cluster, node),
+    [...ports].join('|'),
+    [...names].join(' '),
+    hostCluster.paths.data,
+    ...v2,
+  ]
   return { name: 'etcd', script: { text: etcdScript, args } }
 }
 

@@ -1,9 +1,15 @@
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 
 import { layoutOf } from '#deployed/layout.ts'
-import { certificateAddressPattern, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
+import {
+  certificateAddressPattern,
+  hasPeerConnection,
+  peersToReach,
+  reachesPeers,
+} from '#observe/network/peer-connections.ts'
+import { readEtcd } from '#observe/parse/etcd.ts'
 import type { ObservedHost, ReachedHost } from '#observe/state.ts'
-import { cluster, etcd, host, memberEntries, stopped } from '../samples.ts'
+import { away, cluster, etcd, host, memberEntries, stopped } from '../samples.ts'
 
 const of = cluster()
 
@@ -28,6 +34,51 @@ test.each([
   ['http://etcd2.example.com:7001', 'node2=[0-9A-F]+:1B59'],
 ])('converts %s to the format of the kernel', (url, expected) => {
   expect(toReach(url)).toBe(expected)
+})
+
+test('waits for a connection to one of the addresses that the host finds for a name', () => {
+  const url = 'http://Etcd2.example.com:7001'
+  const members = memberEntries(of).map((entry) => (entry.name === 'node2' ? { ...entry, peerUrls: [url] } : entry))
+  const resolved = ['10.0.0.2', 'fd00::2'].map((address) => ({ name: 'etcd2.example.com', address }))
+  expect(toReach(url, { node1: { etcd: etcd(of, 'node1', { members, resolved }) } })).toBe(
+    'node2=(0200000A|000000FD000000000000000002000000):1B59',
+  )
+})
+
+describe('with DNS names, a connection shows that the member of a silent host runs', () => {
+  const urlOf = (node: string): string => `https://${node}.test:2380`
+  const members = memberEntries(of).map((entry) => ({ ...entry, peerUrls: [urlOf(entry.name)] }))
+  const [two, three] = ['0200000A', '0300000A']
+  const [twoV6, threeV6] = ['000000FD000000000000000002000000', '000000FD000000000000000003000000']
+  const both = ['node2.test 10.0.0.2', 'node3.test 10.0.0.3']
+  const bothV6 = [...both, 'node2.test fd00::2', 'NODE3.test. fd00:0::3']
+
+  test.each<[string, string[], string[], boolean]>([
+    ['only the other member is connected', both, [two], false],
+    ['it is connected', both, [two, three], true],
+    ['only the other member is connected, by IPv6', bothV6, [twoV6], false],
+    ['it is connected by IPv6', bothV6, [two, threeV6], true],
+    ['its name is deleted', ['node2.test 10.0.0.2'], [two], false],
+    ['its name is deleted, but it is still connected', ['node2.test 10.0.0.2'], [two, three], true],
+    ['its name leads elsewhere, but it is still connected', ['node3.test 10.0.0.9'], [two, three], true],
+    ['the other member is behind NAT', ['node2.test 10.0.0.7'], ['0700000A'], false],
+    ['DNS is down', [], [two], false],
+    ['DNS is down, but it is still connected', [], [three], true],
+  ])('%s', (_, resolved, remotes, expected) => {
+    const lines = [
+      ...resolved.map((each) => `resolves ${each}`),
+      ...remotes.map((remote) => `connected 0100000A:9C40 ${remote}:094C 01`),
+    ]
+    const read = readEtcd({ code: 0, stdout: lines.join('\n') })
+    const node1 = host(of, 'node1', { etcd: read && { ...read, healthy: true, members } })
+    const node2 = host(of, 'node2', {
+      addresses: [{ address: '10.0.0.2', device: 'eth0' }],
+      process: { executable: 'etcd', upS: 9, environment: { ETCD_INITIAL_ADVERTISE_PEER_URLS: urlOf('node2') } },
+      etcd: etcd(of, 'node2', { members }),
+    })
+    const hosts = new Map(Object.entries({ node1, node2, node3: away }))
+    expect(hasPeerConnection({ hosts }, [urlOf('node3')])).toBe(expected)
+  })
 })
 
 test('uses the byte order of the machine', () => {
