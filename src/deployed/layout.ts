@@ -56,6 +56,9 @@ export interface Layout {
   /** The unit writes the file `wasReady` into this directory when the member is ready. */
   readyDir: string
   wasReady: string
+  /** The script that keeps the member from starting if its cluster was replaced, and the file that it then writes. */
+  replacedCheck: string
+  refusal: string
   /** The member's files from before a restart, kept for a rollback until it is healthy again. */
   previousDir: string
   lockDir: string
@@ -153,6 +156,8 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     adopting: `${state}/adopting`,
     readyDir: `${state}/ready`,
     wasReady: `${state}/ready/was-ready`,
+    replacedCheck: `${state}/refuse-if-replaced.sh`,
+    refusal: `${state}/ready/replaced`,
     previousDir: `${state}/previous`,
     lockDir: `/run/etcd-deploy/${service}`,
   }

@@ -4,7 +4,8 @@ import { layoutOf } from '#deployed/layout.ts'
 import { memberEnv } from '#deployed/member-env.ts'
 import { deployedUnit } from '#deployed/service/deployed-unit.ts'
 import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
-import { unitText } from '#deployed/service/unit.ts'
+import { replacedCheckScript } from '#deployed/service/replaced-check.ts'
+import { managedHeader, unitText } from '#deployed/service/unit.ts'
 import { thisWriter, writerOf } from '#deployed/service/written-by.ts'
 import { checkAtStart, withValue } from '#etcd/settings/protections.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
@@ -26,6 +27,7 @@ import { dialedName } from './local-dial.ts'
 import { withOpenLocalhost } from './open-localhost.ts'
 import { admittingPeers } from './peer-port.ts'
 import { currentSettings, pendingProtections, protectedNode } from './protections.ts'
+import { desiredProofs } from './replacement-proofs.ts'
 import { gatewayVariables } from './signed-certificates.ts'
 import type { DesiredMember } from './state.ts'
 
@@ -149,10 +151,11 @@ function desiredMember(
     })
   const envRights = { mode: 0o640, owner: 'root', group: cluster.service.group }
   const desiredEnv = envFor(formation.kind === 'formed' ? 'existing' : 'new')
+  const proofs = desiredProofs(cluster, node.name, { store, observed, token: formation.token })
   return {
     node,
     binaries: brought === undefined ? missingBinaries(cluster, host) : (brought.get(architecture) ?? []),
-    certificates: [...certificateFiles(cluster, node, store, due), ...additions.flatMap(({ keys }) => keys)],
+    certificates: [...certificateFiles(cluster, node, store, due, proofs), ...additions.flatMap(({ keys }) => keys)],
     wrapper: textFile(layout.wrapper, etcdctlWrapper(cluster, nodeForScripts), {
       mode: 0o755,
       owner: 'root',
@@ -161,6 +164,7 @@ function desiredMember(
     env: textFile(layout.env, desiredEnv.text, envRights),
     envOnceFormed: textFile(layout.env, envFor('existing').text, envRights),
     unit: textFile(layout.unit, unit, { mode: 0o644, owner: 'root', group: 'root' }),
+    replacedCheck: textFile(layout.replacedCheck, `${managedHeader(cluster)}\n${replacedCheckScript}`, envRights),
     featureFiles,
     environment: desiredEnv.environment,
   }

@@ -5,9 +5,10 @@ import { isAddress } from '#inventory/network/address.ts'
 import { isLoopbackHost, isWildcard, listensOf } from '#inventory/network/urls.ts'
 import { sourceAddresses, sourcesTowards } from '#observe/certificate-addresses.ts'
 import type { ReachedHost } from '#observe/state.ts'
-import { bundleOf, type Certificate } from '#pki/certificate.ts'
+import { bundleOf, signedBy, type Certificate } from '#pki/certificate.ts'
 import type { LeafRequest } from '#pki/leaf.ts'
 import { hostAdminName, ownClient } from '#pki/own-client.ts'
+import { proofCertificates } from '#pki/replacement-proof.ts'
 import { sansOf } from '#pki/sans.ts'
 import type { PkiStore, StoredLeaf } from '#pki/store.ts'
 import { hostAdminLeaf } from './admin-certificates.ts'
@@ -208,13 +209,14 @@ export interface CertificateGroup {
 
 /**
  * Returns a member's files from `pki/`, in groups to install together. Certificates that have yet to be issued (`due`)
- * get a placeholder as their content.
+ * get a placeholder as their content. `proofs` are those of replaced clusters, which follow the peer certificate.
  */
 export function certificateFiles(
   cluster: Cluster,
   node: Node,
   store: PkiStore | undefined,
   due: readonly Pick<NamedRequest, 'kind' | 'name'>[],
+  proofs: readonly string[] = [],
 ): CertificateGroup[] {
   if (cluster.tls.mode === 'off') return []
   const layout = layoutOf(cluster)
@@ -253,7 +255,13 @@ export function certificateFiles(
       [groupReadable, etcdOnly],
       serverChain(store, leaf(name, 'server')),
     ),
-    keyPairFiles('peer certificate', leaf(name, 'peer'), [layout.peerCert, layout.peerKey], [groupReadable, etcdOnly]),
+    keyPairFiles(
+      'peer certificate',
+      leaf(name, 'peer'),
+      [layout.peerCert, layout.peerKey],
+      [groupReadable, etcdOnly],
+      proofChain(store, leaf(name, 'peer'), proofs),
+    ),
     {
       ...admin,
       files: [
@@ -269,6 +277,16 @@ export function revocationListFiles(cluster: Cluster, store: PkiStore | undefine
   const crl = store?.crl() ?? placeholder('revocation list')
   const rights = { mode: 0o640, owner: 'root', group: cluster.service.group }
   return [clientCrl, peerCrl].map((path) => certificateFile(path, crl, rights))
+}
+
+function proofChain(
+  store: PkiStore | undefined,
+  leaf: StoredLeaf | undefined,
+  proofs: readonly string[],
+): Certificate[] {
+  if (leaf === undefined || proofs.length === 0) return []
+  const issuer = store?.trust().peer.find((ca) => signedBy(leaf.certificate, ca))
+  return issuer === undefined ? [] : proofCertificates(issuer, proofs)
 }
 
 function trustBundles(store: PkiStore | undefined): { client: Uint8Array; peer: Uint8Array } {

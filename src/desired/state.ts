@@ -86,6 +86,8 @@ export interface DesiredMember {
   /** The env file with initial-cluster-state=existing, for a cluster that has been bootstrapped. */
   envOnceFormed: DesiredFile
   unit: DesiredFile
+  /** The script that the unit runs before each start. */
+  replacedCheck: DesiredFile
   /** The files of each feature, by the name of the step that installs them. */
   featureFiles: Readonly<Record<string, DesiredFile[]>>
   /** The environment that the process must have, without initial-*, which etcd ignores once it has data. */
@@ -97,7 +99,7 @@ export interface DesiredMember {
  * that the cluster was bootstrapped.
  */
 export function startFiles(member: DesiredMember, hostState: ReachedHost): DesiredFile[] {
-  return [hostState.formed === undefined ? member.env : member.envOnceFormed, member.unit]
+  return [hostState.formed === undefined ? member.env : member.envOnceFormed, member.unit, member.replacedCheck]
 }
 
 /**

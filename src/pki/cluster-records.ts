@@ -1,3 +1,4 @@
+import { replacementProof } from './replacement-proof.ts'
 import {
   formerMembers,
   withAbandoned,
@@ -47,6 +48,13 @@ export class ClusterRecords {
   /** Members of removed clusters that may still run. */
   get ended(): readonly FormerMember[] {
     return formerMembers(this.#state())
+  }
+
+  /** The proofs that keep the members of removed clusters from starting again, the newest first. */
+  get replacementProofs(): readonly string[] {
+    const { closed, replacementProofs = [] } = this.#state()
+    const withMembers = closed.filter(({ members = [] }) => members.length > 0)
+    return [...withMembers.map(({ token }) => replacementProof(token)).toReversed(), ...replacementProofs]
   }
 
   /** Removed members whose hosts still need a cleanup. */
@@ -131,6 +139,15 @@ export class ClusterRecords {
   async abandon(cluster: Omit<RecordedBootstrap, 'formedAt'>, now: Date): Promise<void> {
     const time = now.toISOString()
     await this.#changeState((state) => withAbandoned(state, { ...cluster, formedAt: time, closedAt: time }))
+  }
+
+  /** Keeps the proofs that the hosts show, before the hosts lose their certificates. */
+  async rememberReplacementProofs(proofs: readonly string[]): Promise<void> {
+    await this.#changeState((state) => {
+      const added = new Set(proofs).difference(new Set(this.replacementProofs))
+      if (added.size === 0) return undefined
+      return { ...state, replacementProofs: [...added, ...(state.replacementProofs ?? [])] }
+    })
   }
 
   async rememberEtcdRevision(etcdRevision: number): Promise<void> {

@@ -45,6 +45,8 @@ export interface State {
   formed?: RecordedBootstrap
   /** Clusters that `down` or a restore has removed. Their `members` are those that may still run. */
   closed: (RecordedBootstrap & { closedAt: string })[]
+  /** Proofs of replaced clusters that the hosts have shown, the newest first. See replacement-proof.ts. */
+  replacementProofs?: string[]
   /** Removed members whose hosts still need a cleanup. */
   left?: RemovedHost[]
   /** Serial numbers of certificates whose keys a former host may have. They are replaced, and then revoked. */

@@ -4,9 +4,16 @@ import { layoutOf } from '#deployed/layout.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
+import { clusterTokenIn } from '#observe/cluster-token.ts'
 import { managedBy } from '#observe/foreign/ownership.ts'
+import { replacementProof } from '#pki/replacement-proof.ts'
 import { hasSamePeerAddress, type RecordedMember } from '#pki/state.ts'
-import { formerMembersOutside, formerMemberWarning, isOfPresentCluster } from '#preflight/members/former-members.ts'
+import {
+  formerMembersOutside,
+  formerMemberWarning,
+  isOfPresentCluster,
+  type Activity,
+} from '#preflight/members/former-members.ts'
 import { closeAll } from './connect.ts'
 import type { Session } from './session.ts'
 
@@ -44,7 +51,13 @@ export async function forgetStopped(
     .filter((member) => member.gone === true && !cleanedUp.includes(member))
     .map((member) =>
       states.has(member)
-        ? { error: formerMemberWarning(cluster, member, 'still runs') }
+        ? {
+            error: formerMemberWarning(
+              cluster,
+              member,
+              states.get(member) === 'refuses' ? 'refuses to start' : 'still runs',
+            ),
+          }
         : { error: formerMemberWarning(cluster, member, 'may still run'), warning: true },
     )
 }
@@ -69,9 +82,9 @@ export async function forgetHost(
   const store = await session.state.openPki()
   const members = (store?.records.ended ?? []).filter(({ peer }) => peer.address === address)
   const states = await observeFormerMembers(session, members, (settings) => isOfPresentCluster(store, settings))
-  const running = members.find((member) => states.get(member) === 'runs')
+  const running = members.find((member) => ['runs', 'refuses'].includes(states.get(member) ?? ''))
   if (running !== undefined) {
-    const { message, next } = formerMemberWarning(cluster, running, 'still runs')
+    const { message, next } = formerMemberWarning(cluster, running, activityOf(states.get(running)))
     throw refusedError({ message, next: next.slice(0, 1) })
   }
   if (members.length === 0) return false
@@ -85,10 +98,18 @@ export async function forgetHost(
 }
 
 /**
- * `runs`: the member runs, or will at the next boot. `disabled`: it no longer starts, but its host was not cleaned up.
- * `stopped`: the host no longer has a unit of that cluster.
+ * `runs`: the member runs, or will at the next boot. `refuses`: it has learned that its cluster was replaced, and stays
+ * down. `disabled`: it no longer starts, but its host was not cleaned up. `stopped`: the host no longer has a unit of
+ * that cluster.
  */
-export type FormerMemberState = 'stopped' | 'disabled' | 'runs'
+export type FormerMemberState = 'stopped' | 'disabled' | 'refuses' | 'runs'
+
+/** The words for a state in a warning. It is undefined if the host was not read. */
+export function activityOf(state: FormerMemberState | undefined): Activity {
+  if (state === 'runs') return 'still runs'
+  if (state === 'refuses') return 'refuses to start'
+  return state === 'disabled' ? 'still has its timers and secrets' : 'may still run'
+}
 
 /**
  * Reads the hosts of members of earlier clusters. Asks no questions, and waits only a few seconds per host. The result
@@ -105,7 +126,7 @@ export async function observeFormerMembers<Member extends RecordedMember>(
   const toContact = members.filter(({ guessed }) => guessed !== true)
   if (toContact.length === 0) return new Map()
   const { connectAll } = await import('#host/connect.ts')
-  const { unit, env } = layoutOf(cluster)
+  const { unit, env, refusal } = layoutOf(cluster)
   const keyOf = ({ name, peer }: Member): string => `${name} at ${peer.address}`
   const connections = await connectAll(new Map(toContact.map((member) => [keyOf(member), member.ssh])), {
     concurrency: cluster.concurrency,
@@ -118,7 +139,7 @@ export async function observeFormerMembers<Member extends RecordedMember>(
       toContact.map(async (member): Promise<[Member, FormerMemberState][]> => {
         const connection = connections.get(keyOf(member))
         if (connection?.kind !== 'connected') return []
-        const script = { text: unitScript, args: [`${cluster.service.name}.service`, unit, env] }
+        const script = { text: unitScript, args: [`${cluster.service.name}.service`, unit, env, refusal] }
         const options = { what: 'see whether the member is stopped', signal, timeoutMs: hostTimeoutMs }
         const answer = await runScript(connection.host, script, options).catch(() => undefined)
         signal.throwIfAborted()
@@ -149,6 +170,9 @@ export function parseFormerMemberState(
   const active = /^ActiveState=(.*)$/m.exec(stdout)?.[1]
   if (active === undefined) return undefined
   if ((managedBy(stdout) ?? cluster) !== cluster) return 'stopped'
+  const token = clusterTokenIn(stdout)
+  if (active !== 'active' && token !== undefined && stdout.includes(`refused ${replacementProof(token)}`))
+    return 'refuses'
   // A member that `recover` has declared dead counts as running while its unit exists, so that pki/ keeps it until
   // `member remove` cleans up.
   if (gone === true && managedBy(stdout) === cluster) return 'runs'

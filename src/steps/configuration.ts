@@ -29,7 +29,7 @@ export const configuration: EtcdStep = {
       // `initial-cluster-state=existing`.
       const wrong = differing(
         hostState,
-        isFirstMember ? [member.envOnceFormed, member.unit] : startFiles(member, hostState),
+        isFirstMember ? [member.envOnceFormed, member.unit, member.replacedCheck] : startFiles(member, hostState),
       )
       const mayWrite = restartTogether || hostState.process === undefined || runsAsDesired(hostState.process, member)
       // Keep the unit disabled until the data is restored. After a reboot, the member would otherwise start empty,
@@ -61,10 +61,10 @@ function writeChange(
   { service, mustStayDisabled }: { service: string; mustStayDisabled: boolean },
 ): EtcdChange {
   const change = putFiles(observed, host, `write ${wrong.map((file) => file.path).join(', ')}`, wrong)
-  // systemd reads the environment file at each start, without a reload.
+  // The other files are read at each start, without a reload.
   const isUnitCurrent =
     hostState.unit.loaded && (hostState.unit.enabled || mustStayDisabled) && !hostState.unit.needsReload
-  if (isUnitCurrent && wrong.every(({ path }) => path.endsWith('.env'))) return change
+  if (isUnitCurrent && wrong.every(({ path }) => !path.endsWith('.service'))) return change
   const isNewUnit =
     !hostState.unit.loaded && wrong.some(({ path }) => path.endsWith('.service') && !hostState.files.has(path))
   // systemd finds a new unit by itself, so `enable-new` can usually skip the slow reload.

@@ -2,6 +2,7 @@ import { dirname } from 'node:path/posix'
 
 import { manual } from '#base/manual.ts'
 import { suggest } from '#base/suggest.ts'
+import { replacedMessage } from './replaced-check.ts'
 import { missingDataMessage } from './unit.ts'
 
 /** Why a member has failed to start, and what the user can do about it. */
@@ -79,6 +80,13 @@ const knownCauses: KnownCause[] = [
     code: 'data-missing',
     reason: 'the member was ready before, but its data is gone',
     next: (member) => `mount the missing file system. If the data is lost, ${replacementAdvice(member)}`,
+  },
+  {
+    pattern: new RegExp(replacedMessage),
+    code: 'cluster-replaced',
+    reason: 'it refuses to start, because a restore has replaced its cluster',
+    next: () =>
+      `use the inventory and pki/ with which the cluster was restored: ${suggest`status`} then says how to clean this host up`,
   },
   {
     pattern: /oom-kill|killed by the OOM killer/,

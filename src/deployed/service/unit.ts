@@ -2,6 +2,7 @@ import { proxyVariables } from '#etcd/settings/proxies.ts'
 import type { Cluster, HostCluster, Node } from '#inventory/model.ts'
 import { listenersOf } from '#inventory/network/listeners.ts'
 import { layoutOf, walDirOf } from '../layout.ts'
+import { replacedCheckCommand } from './replaced-check.ts'
 import { logLines } from './sandbox.ts'
 import { isDependency } from './unit-lines.ts'
 
@@ -43,6 +44,8 @@ Group=${service.group}
 EnvironmentFile=${layout.env}
 ${withoutProxies(cluster)}# A member that was ready once and finds no data would join again as a blank one, and data would silently diverge.
 ExecStartPre=${asRoot}/bin/sh -c '${missingDataGuard(cluster)}'
+# Members of a cluster that a restore has replaced would serve their old data beside the new one.
+ExecStartPre=${asRoot}/bin/sh -c '${replacedCheckCommand(cluster)}'
 ExecStart=${layout.etcd}
 ExecStartPost=${asRoot}/bin/sh -c ': >> ${layout.wasReady}'
 Restart=on-failure
@@ -86,9 +89,9 @@ WantedBy=multi-user.target
 }
 
 /**
- * Whether this systemd knows the prefix `+`, which runs a command as root. The unit uses it to check the data before a
+ * Whether this systemd knows the prefix `+`, which runs a command as root. The unit uses it for the checks before a
  * start, and to write the marker file `was-ready` after it. etcd then cannot change that file, and systemd need not set
- * up a sandbox for these two commands.
+ * up a sandbox for these commands.
  */
 export function canRunHooksAsRoot(systemd: number): boolean {
   return systemd >= 231

@@ -18,6 +18,7 @@ import { withoutClients } from '#observe/log-without-clients.ts'
 import { logFileOf } from '#observe/member-log.ts'
 import { isHealthy, isLeaderless } from '#observe/members.ts'
 import { readRejectedSources } from '#observe/network/rejected-sources.ts'
+import { withoutStartQuestions } from '#observe/network/start-questions.ts'
 import { observeWires } from '#observe/network/tls-endpoints.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { FormerMember } from '#pki/state.ts'
@@ -38,7 +39,7 @@ import { memberRemarks } from '#preflight/remarks.ts'
 import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
 import { checkAdmitted, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
-import { observeFormerMembers, type FormerMemberState } from '#session/forget-former-members.ts'
+import { activityOf, observeFormerMembers, type FormerMemberState } from '#session/forget-former-members.ts'
 import { liveRun } from '#session/live-run.ts'
 import type { KnownOperation } from '#session/operation/recorded.ts'
 import { isTooLateToAbort, knownOperation } from '#session/operation/registry.ts'
@@ -231,8 +232,7 @@ function formerMemberWarnings(
     (url) => asked?.others.get(url)?.status?.clusterId === member.clusterId,
   )
   if (!serves && state === 'stopped') return []
-  const ofHost = state === 'runs' ? 'still runs' : state === 'disabled' ? 'still has its timers and secrets' : undefined
-  const activity = serves ? 'still serves clients' : (ofHost ?? 'may still run')
+  const activity = serves ? 'still serves clients' : activityOf(state)
   const warning = warningOf(formerMemberWarning(cluster, member, activity))
   if (member.gone !== true) return [{ ...warning, severity: 'attention' }]
   // The user has declared this host dead with `--gone`. So silence is expected, and any sign of life is an error.
@@ -334,7 +334,10 @@ export async function readJournals(
     return [
       [
         name,
-        withoutClients(lastStarts(result?.stdout ?? ''), { hosts: addresses, hasAnswered: isLeaderless(hostState) }),
+        withoutClients(withoutStartQuestions(lastStarts(result?.stdout ?? '')), {
+          hosts: addresses,
+          hasAnswered: isLeaderless(hostState),
+        }),
       ],
     ]
   })

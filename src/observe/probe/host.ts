@@ -48,6 +48,7 @@ function hashedFiles(cluster: Cluster): string[] {
   return [
     ...textFiles(cluster),
     ...featurePaths(cluster, 'script', 'secret'),
+    layout.replacedCheck,
     layout.serverKey,
     layout.peerKey,
     ...(cluster.auth === undefined ? [] : [layout.tokenKey]),

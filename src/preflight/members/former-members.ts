@@ -61,7 +61,12 @@ export function isOfPresentCluster(store: PkiStore | undefined, settings: string
   return store.records.closed.every((earlier) => earlier.token !== token)
 }
 
-type Activity = 'may still run' | 'still runs' | 'still serves clients' | 'still has its timers and secrets'
+export type Activity =
+  | 'may still run'
+  | 'refuses to start'
+  | 'still runs'
+  | 'still serves clients'
+  | 'still has its timers and secrets'
 
 /**
  * Builds the warning about one member of an earlier cluster, with advice on its cleanup. A `guessed` member has an
@@ -72,9 +77,10 @@ export function formerMemberWarning(cluster: Cluster, member: FormerMember, stat
   const label = name === peer.address ? name : `${name} (${peer.address})`
   if (member.gone === true) return goneWarning(cluster, member, label, state)
   const removeCommand = suggest`member remove ${peer.address}`
+  const isDown = state === 'still has its timers and secrets' || state === 'refuses to start'
   return new FormerMemberWarning(member, {
     code: 'ended-member-runs',
-    message: `${label} ${state}: it was a member of the cluster that ended on ${closedAt.slice(0, 10)}${state === 'still has its timers and secrets' ? '' : ', and accepts writes from clients that use its address'}`,
+    message: `${label} ${state}: it was a member of the cluster that ended on ${closedAt.slice(0, 10)}${isDown ? '' : ', and accepts writes from clients that use its address'}`,
     next:
       member.guessed === true
         ? [
@@ -101,6 +107,12 @@ function goneWarning({ nodes }: Cluster, member: FormerMember, label: string, st
             `as soon as it answers: ${removeCommand}`,
             `if the host no longer exists: ${suggest`member remove ${peer.address}`}`,
           ],
+    })
+  if (state === 'refuses to start')
+    return new FormerMemberWarning(member, {
+      code: 'gone-host-is-back',
+      message: `${label} is back with the data of ${oldClusterText}: its member knows that, and refuses to start`,
+      next: `remove its keys and timers, and rename its data: ${removeCommand}`,
     })
   const danger =
     state === 'still runs' ? 'with others, it can form that cluster again' : 'it serves clients that use its address'

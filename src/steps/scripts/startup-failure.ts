@@ -5,6 +5,7 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { kernelAddressText } from '#observe/network/peer-connections.ts'
+import { withoutStartQuestions } from '#observe/network/start-questions.ts'
 import { journalExcerpt } from './journal-excerpt.ts'
 
 /**
@@ -26,7 +27,7 @@ export function memberFailure(
   const timeoutText = `${Math.round(timeouts.startMs / 1000)} s`
   return ({ stdout, stderr, code }: { stdout: string; stderr: string; code: number }): ErrorFacts => {
     const report = section(stdout, 'report')
-    const journal = section(stdout, 'journal')
+    const journal = withoutStartQuestions(section(stdout, 'journal'))
     const rolledBack = /^#@ rolled-back (healthy|unhealthy|not)$/m.exec(stdout)?.[1]
     // Without a report, the script has failed for another reason than the member's start.
     if (report === '') return scriptFailure(host, tried, { code, stderr })

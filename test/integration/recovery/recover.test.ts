@@ -11,7 +11,7 @@ import { startRecorder, type Recorder } from '../../instruments/recorder.ts'
 import { hostOutput, killHost, labHost, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { loadClientsAt } from '../support/cluster.ts'
-import { nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
+import { hideHosts, nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -94,12 +94,15 @@ describe('one survivor forms a new cluster, and the dead hosts are stopped when 
       writers: 1,
       rate: 0.1,
     })
+    // Beyond a partition, they cannot learn that their cluster was replaced.
+    const show = await hideHosts(['node1'], '2380')
     await bootHost('node2')
     await expect
       .poll(async () => errorsOf(await readClusterStatus(site)), { timeout: 60_000, interval: 1000 })
       .toMatchObject([coded('gone-host-is-back', 'node2')])
     await bootHost('node3')
     await put('node3', 'split')
+    await show()
     const status = await readClusterStatus(site)
     expect(status.exitCode).toBe(1)
     expect(errorsOf(status)).toMatchObject(lost.map(() => coded('gone-host-is-back', 'serves clients')))

@@ -68,3 +68,19 @@ describe.skipIf(process.platform !== 'linux')('a member that was ready before', 
     expect(starts().status).toBe(0)
   })
 })
+
+test.for([
+  ['refuses', 'exit 78', 1],
+  ['is missing', undefined, 0],
+  ['is broken', 'if (', 0],
+  ['fails', 'exit 1', 0],
+] as const)('the check for a replaced cluster stops a start only if its script refuses: it %s', ([, text, status]) => {
+  const root = mkdtempSync(join(tmpdir(), 'etcd-deploy-unit-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const script = join(root, 'check.sh')
+  if (text !== undefined) writeFileSync(script, text)
+  const { replacedCheck } = layoutOf(of)
+  const [, command = ''] = /-c '(.*)'$/.exec(linesOf(of).find((line) => line.includes(replacedCheck)) ?? '') ?? []
+  const asSystemdRunsIt = command.replace(replacedCheck, script).replaceAll('$$', '$')
+  expect(spawnSync('/bin/sh', ['-c', asSystemdRunsIt]).status).toBe(status)
+})

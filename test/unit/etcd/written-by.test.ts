@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 
 import { memberEnv } from '#deployed/member-env.ts'
 import { etcdctlWrapper } from '#deployed/service/etcdctl-wrapper.ts'
+import { replacedCheckScript } from '#deployed/service/replaced-check.ts'
 import { unitText } from '#deployed/service/unit.ts'
 import { namingWriter, thisWriter, writerOf } from '#deployed/service/written-by.ts'
 import { onceInstalled } from '#desired/file.ts'
@@ -31,6 +32,7 @@ const revisions = [
   'c77b9d4eea7a734c',
   '03656e224518eb3a',
   '79610a3ba0c691e2',
+  '893bd5de0abf915f',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
@@ -51,6 +53,7 @@ test('each change of the files on hosts has its own revision', () => {
         env.replace(/^# Written by .*$/m, ''),
         unitText(of, node, 219),
         unitText(of, node, 252),
+        replacedCheckScript,
         backupJob(of),
         restoreTest(of),
         journalJob(of),

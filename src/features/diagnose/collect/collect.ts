@@ -83,12 +83,17 @@ export async function collect(fullSession: Session, period: Period): Promise<Rec
   const idOf = (name: string): string | undefined =>
     visits.find(({ record }) => record.name === name)?.id ?? memberOfNode(cluster, name, observed)?.id
   const nodesByMemberId = new Map(cluster.nodes.map(({ name }) => [idOf(name) ?? name, name]))
+  const hostAddresses = new Set(
+    [...cluster.nodes.map(({ peer }) => peer), ...reachedHosts(observed).flatMap(([, host]) => host.addresses)].map(
+      ({ address }) => address,
+    ),
+  )
   const { wal, history } = await task(session.emit, { id: 'logs', what: 'read the logs' }, async () => {
     const walAndHistory = {
       wal: await readWrites(visits),
       history: await readHistory({ ...session, connections }, visits),
     }
-    await readLogs(visits, { sinceMs, untilMs, names: nodesByMemberId }, deadlineMs)
+    await readLogs(visits, { sinceMs, untilMs, names: nodesByMemberId, hostAddresses }, deadlineMs)
     return walAndHistory
   })
   await Promise.all([testClientPorts(visits), testPeerPorts(visits, sampled.fromMs)])

@@ -1,5 +1,6 @@
 import { shellFile } from '#base/shell-file.ts'
 import { findLog } from '#features/exec/api.ts'
+import { possibleAsker } from '#observe/network/start-questions.ts'
 import { eventSchema, type Gap, type HostRecord, type LogEvent } from '../recording.ts'
 import { eventsInLine, rareMessages } from './log-lines.ts'
 import { withoutNames } from './prefix.ts'
@@ -13,6 +14,8 @@ export interface LogRequest {
   offsetMs: number
   /** The nodes, by the IDs of their members. */
   names: ReadonlyMap<string, string>
+  /** The addresses from which members can connect. */
+  hostAddresses?: ReadonlySet<string>
 }
 
 type ReadLog = Pick<HostRecord, 'events' | 'gaps' | 'logLines' | 'completeFromMs' | 'hasVolatileJournal'>
@@ -52,6 +55,8 @@ export class LogReader {
   readonly #seenRare = new Set<string>()
   /** The lines to which the journal gives the priority of a warning. */
   readonly #warnings = new Set<string>()
+  /** The events that may be the question of a starting member. One that is not repeated within its second is one. */
+  readonly #possibleQuestions = new Set<LogEvent>()
   #section: Section = 'log'
   /** The time of the oldest line in the section `log`. */
   #oldestMs = Infinity
@@ -86,7 +91,9 @@ export class LogReader {
     const completeFromMs = gaps.length > 0 ? Math.min(untilMs, this.#oldestMs) : sinceMs
     if (this.#isPartial('rare', maxLines.sampled)) gaps.push('log-searched-partly')
     if (this.#isPartial('system', maxLines.system)) gaps.push('system-log')
-    const events = publishable([...this.#events.values()])
+    const events = publishable(
+      [...this.#events.values()].filter((event) => event.count > 1 || !this.#possibleQuestions.has(event)),
+    )
     return { events, gaps, logLines: log + slices + rare, completeFromMs, hasVolatileJournal: this.#hasVolatileJournal }
   }
 
@@ -125,24 +132,29 @@ export class LogReader {
       event.atMs -= this.#request.offsetMs
       if (section === 'log') this.#oldestMs = Math.min(this.#oldestMs, event.atMs)
       // The last slice may overlap the newest lines, which are counted already.
-      if (section !== 'slices' || event.atMs < this.#oldestMs) this.#merge(event)
+      if (section === 'slices' && event.atMs >= this.#oldestMs) continue
+      const merged = this.#merge(event)
+      const isOfMember = this.#request.hostAddresses?.has(event.address ?? '') === true
+      if (merged !== undefined && isOfMember && possibleAsker(line) !== undefined) this.#possibleQuestions.add(merged)
     }
   }
 
-  #merge(event: LogEvent): void {
+  /** Returns the stored event, if it is a new one. */
+  #merge(event: LogEvent): LogEvent | undefined {
     const { sinceMs, untilMs, names } = this.#request
     const { atMs, kind, peer, operation, prefix, client, address, name, message, error } = event
-    if (atMs < sinceMs - leadMs || atMs > untilMs) return
+    if (atMs < sinceMs - leadMs || atMs > untilMs) return undefined
     const key = [Math.floor(atMs / 1000), kind, peer, operation, prefix, client, address, name, message, error].join()
     const known = this.#events.get(key)
     // A substring keeps the host's whole output in memory. The clone releases it.
     if (known === undefined)
-      return void this.#events.set(key, structuredClone({ ...event, peer: names.get(peer ?? '') }))
+      return this.#events.getOrInsert(key, structuredClone({ ...event, peer: names.get(peer ?? '') }))
     known.count++
     // The merged event keeps the time of its slowest line, or of the earliest among equally slow ones.
     if (((event.tookMs ?? 0) - (known.tookMs ?? 0) || known.atMs - atMs) > 0) known.atMs = atMs
     for (const figure of ['tookMs', 'number', 'keys', 'bytes', 'cpuMs'] as const)
       if (event[figure] !== undefined) known[figure] = Math.max(known[figure] ?? 0, event[figure])
+    return undefined
   }
 }
 

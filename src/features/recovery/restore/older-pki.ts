@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
+import { proofsOnHosts } from '#desired/replacement-proofs.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { certificatesInHostFile } from '#observe/certificates-in.ts'
@@ -75,6 +76,7 @@ export async function updateOlderPki({ session, observed }: Situation): Promise<
   }
   const revocations = await lackedRevocations(cluster, observed, store)
   if (revocations.length > 0) await store.revoke(revocations, crlTimes(cluster, new Date()))
+  await store.records.rememberReplacementProofs(proofsOnHosts(cluster, observed))
   // If the hosts have a later cluster than this copy records, as after a restore, record that one instead.
   const later = laterCluster(cluster, observed, store)
   if (later === undefined) return

@@ -1,8 +1,10 @@
 import { expect, test } from 'vitest'
 
 import { diagnoseFailedStart } from '#deployed/service/diagnosis.ts'
+import { replacedMessage } from '#deployed/service/replaced-check.ts'
 import { lastStarts } from '#features/status/read.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
+import { withoutStartQuestions } from '#observe/network/start-questions.ts'
 import { memberFailure } from '#steps/scripts/startup-failure.ts'
 import { cluster } from '../../observe/samples.ts'
 
@@ -44,4 +46,21 @@ test('a rejected client is not the cause of a failed start', () => {
   const explain = memberFailure(cluster(), cluster().nodes[0] ?? expect.fail(), 'start', true)
   const stdout = `#@ report\nActiveState=failed\n#@ journal\n${log}`
   expect(explain({ stdout, stderr: '', code: 1 }).code).toBe('start-failed')
+})
+
+test.each([
+  ['the questions of starting peers', ['01.1 2', '01.2 3', '06.4 2'], 'peers-unreachable'],
+  ['a peer that keeps distrusting the member', ['01.1 2', '01.2 2'], 'certificate-mismatch'],
+])('judges failed handshakes that are %s', (_, attempts, code) => {
+  const lines = attempts.map((attempt) => {
+    const [second, peer] = attempt.split(' ')
+    return `{"level":"warn","ts":"2026-03-01T03:00:${second}Z","msg":"rejected connection on peer endpoint","remote-addr":"10.0.0.${peer}:1","error":"remote error: tls: bad certificate"}`
+  })
+  const log = withoutStartQuestions([...lines, 'dial tcp: i/o timeout'].join('\n'))
+  expect(diagnoseFailedStart(log, { name: 'node1', canBeReplaced: true })?.code).toBe(code)
+})
+
+test('explains a member that refuses to start', () => {
+  const log = `${starting}${replacedMessage}, as node2 has proved\netcd.service: Failed with result 'exit-code'.`
+  expect(diagnoseFailedStart(log, { name: 'node1', canBeReplaced: false })?.code).toBe('cluster-replaced')
 })

@@ -9,6 +9,7 @@ import type { RunEvent } from '#engine/events.ts'
 import { closeCluster } from '#features/cluster/down/command.ts'
 import type { ObservedHost } from '#observe/state.ts'
 import { createPki, openPki } from '#pki/open.ts'
+import { replacementProof } from '#pki/replacement-proof.ts'
 import { sansOf } from '#pki/sans.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { formerMemberWarnings, checkFormerMembers, isOfPresentCluster } from '#preflight/members/former-members.ts'
@@ -74,6 +75,8 @@ test.each([
   ['ActiveState=failed\nUnitFileState=masked', 'stopped'],
   ['ActiveState=inactive\nUnitFileState=enabled', 'runs'],
   ['ActiveState=activating\nUnitFileState=disabled', 'runs'],
+  [`ActiveState=activating\nETCD_INITIAL_CLUSTER_TOKEN=t\nrefused ${replacementProof('t')} node1`, 'refuses'],
+  [`ActiveState=activating\nETCD_INITIAL_CLUSTER_TOKEN=new\nrefused ${replacementProof('t')} node1`, 'runs'],
   ['ActiveState=active\nUnitFileState=enabled\n# Managed by etcd-deploy for cluster prod; changes…', 'runs'],
   ['ActiveState=active\nUnitFileState=enabled\n# Managed by etcd-deploy for cluster other; changes…', 'stopped'],
   ['ActiveState=inactive\nUnitFileState=disabled\n# Managed by etcd-deploy for cluster prod; changes…', 'disabled'],
