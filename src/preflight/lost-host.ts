@@ -20,7 +20,7 @@ export function unreachableHostAdvice(cluster: Cluster, name: NodeName, observed
   if (lost.length === cluster.nodes.length)
     return [
       `if the hosts have new addresses: ${suggest`change-ip --map OLD=NEW,\u2026`}`,
-      `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --gone ${lost.join(',')} --from SNAPSHOT`}`,
+      `if all hosts are permanently lost: enter new ones in the inventory, then ${suggest`recover --from SNAPSHOT`}`,
     ]
   if (isQuorumLost(cluster, observed)) return [recoverAdvice(lost)]
   const repairs = admittedRepairs(cluster, name, observed).map(repairLine).join(', or ')
@@ -50,15 +50,9 @@ export function lostQuorumProblems(cluster: Cluster, observed: ObservedState, vo
 }
 
 /**
- * The `recover` command that bootstraps a new cluster, with the data of `from` or else with the newest. `alsoGone` adds
- * members without a node to `--gone`.
+ * The `recover` command that bootstraps a new cluster with the data of `from`. It has no `--gone`, so that it asks
+ * whether lost hosts cannot start again.
  */
-export function recoverLine(
-  cluster: Cluster,
-  observed: ObservedState,
-  from?: NodeName,
-  alsoGone: readonly string[] = [],
-): string {
-  const deadHosts = [...lostHosts(cluster, observed), ...alsoGone]
-  return suggest`recover ${deadHosts.length > 0 && words`--gone ${deadHosts.join(',')}`} ${from !== undefined && words`--from ${from}`}`
+export function recoverLine(from: NodeName | undefined): string {
+  return suggest`recover ${from !== undefined && words`--from ${from}`}`
 }

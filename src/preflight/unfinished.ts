@@ -191,7 +191,7 @@ function commandsFor(
   const advice = [
     `finish it: ${finishCommand(record)}`,
     ...(operation.name === 'restore'
-      ? unreachableHosts.map((host) => `if the host of ${host} is dead, add it to --gone`)
+      ? unreachableHosts.map((host) => `if the host of ${host} is dead and cannot start again, add it to --gone`)
       : []),
     ...(abortCommand === undefined
       ? []

@@ -148,8 +148,8 @@ function judge(world: World, command: string): Choice | undefined {
 const restores = /^(recover|snapshot restore)\b/
 
 /** The user gives up only dead hosts, and only a cluster that cannot be repaired. The only snapshot is backup.db. */
-function judgeRestore(world: World, command: string): Choice | undefined {
-  if (givesUp(world, command)) return { command, mustWork: false }
+function judgeRestore(world: World, advised: string): Choice | undefined {
+  if (givesUp(world, advised)) return { command: advised, mustWork: false }
   // An unfinished removal has taken these out of the inventory, and they have no data to come back with.
   const emptied = world.user.removedNodes.filter(
     (node) =>
@@ -159,6 +159,11 @@ function judgeRestore(world: World, command: string): Choice | undefined {
   )
   const isDead = (node: string): boolean =>
     machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node) || emptied.includes(node)
+  // `recover` asks whether the dead hosts cannot start again. Without a terminal, `--gone` is the answer.
+  const known = [...inventoryNodes(world), ...emptied, ...world.etcd.members.map(({ name }) => name)]
+  const dead = [...new Set(known.filter(isDead))].toSorted()
+  const isUnanswered = goneIn(advised).length === 0 && dead.length > 0 && advised !== finishCommand(world)
+  const command = isUnanswered ? advised.replace(/^recover/, `recover --gone ${dead.join(',')}`) : advised
   const gone = goneIn(command)
   const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
   if (!isWanted || !gone.every(isDead) || /\b[A-Z]{3,}\b/.test(command)) return undefined

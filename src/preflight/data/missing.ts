@@ -77,7 +77,7 @@ function lostDataAdvice(
   })
   if (mayHaveData.length > 0 && restoresAllAtOnce(unfinishedOperation(observed, local)))
     return [
-      `if the data is really lost: switch off the host of ${name}, and finish the restore with ${name} in --gone; the other members then start over with their newest data`,
+      `if the data is really lost: switch off the host of ${name} so that it cannot start again, and finish the restore with ${name} in --gone; the other members then start over with their newest data`,
     ]
   // Without quorum, etcd returns no member list, so the voters are estimated: all nodes, except for learners and for
   // members that an unfinished operation may have removed already.

@@ -31,8 +31,8 @@ export function checkNewerData(cluster: Cluster, node: Node, observed: ObservedS
     answered: `etcd lists only ${names}; ${unlisted.join(', ')} ${unlisted.length === 1 ? 'has' : 'have'} data too. This happens after a start with --force-new-cluster`,
     next: [
       `each side may have writes that the other lacks; to compare them, or to keep ${names} without an outage, see "A forced member has ended the others" in ${manual('docs/emergencies.md')}`,
-      ...unlisted.map((name) => `to keep the data of ${name}: ${recoverLine(cluster, observed, name)}`),
-      `to keep the data of ${names}: ${recoverLine(cluster, observed, serving)}`,
+      ...unlisted.map((name) => `to keep the data of ${name}: ${recoverLine(name)}`),
+      `to keep the data of ${names}: ${recoverLine(serving)}`,
     ],
   })
 }

@@ -33,7 +33,7 @@ export function checkOneCluster(
     return refusalOn(splitOffHosts.join(', '), {
       ...about,
       message: `the data was restored without etcd-deploy, so it has the new cluster ID ${first.clusterId}`,
-      next: `to keep this data, with a short outage: ${recoverLine(cluster, observed, first.newest)}`,
+      next: `to keep this data, with a short outage: ${recoverLine(first.newest)}`,
     })
   return refusalOn(splitOffHosts.join(', '), {
     ...about,
@@ -54,7 +54,7 @@ export function lostWritesAdvice(): string {
 function choices(cluster: Cluster, observed: ObservedState, first: Partition, others: readonly Partition[]): string[] {
   const hostsOutside = (partition: Partition): NodeName[] =>
     [first, ...others].flatMap((each) => (each === partition ? [] : each.hosts))
-  const keepAdvice = (partition: Partition, how = recoverLine(cluster, observed, partition.newest)): string =>
+  const keepAdvice = (partition: Partition, how = recoverLine(partition.newest)): string =>
     `to keep the data of ${partition.hosts.join(', ')}, and lose the writes that only ${hostsOutside(partition).join(', ')} took: ${how}`
   const splitOffHosts = hostsOutside(first)
   const repair = repairWithoutOutage(cluster, observed, first, splitOffHosts)

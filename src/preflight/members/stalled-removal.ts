@@ -87,6 +87,6 @@ export function findStall(cluster: Cluster, record: OperationRecord, observed: O
     ])
   return stall('snapshot', `${lost}, and ${name} has none either`, [
     'if they can be repaired, do that, and finish the removal',
-    `otherwise enter new hosts for the lost ones in the inventory, and restore the snapshot that the removal has saved: ${recoverLine(rest, observed, 'SNAPSHOT')}`,
+    `otherwise enter new hosts for the lost ones in the inventory, and restore the snapshot that the removal has saved: ${recoverLine('SNAPSHOT')}`,
   ])
 }

@@ -1,3 +1,4 @@
+import { suggest } from '#base/suggest.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
 import { socketAddressIn } from '#etcd/reported-url.ts'
@@ -5,7 +6,6 @@ import type { Cluster } from '#inventory/model.ts'
 import { unstartedVoters, type KnownMember } from '#observe/data/known-members.ts'
 import { memberList } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { recoverLine } from '../lost-host.ts'
 import { statesIn } from '../unfinished.ts'
 
 /**
@@ -29,19 +29,17 @@ export function unstartedProblems(
   const isElsewhere = ({ peerUrls: [url = ''] }: KnownMember): boolean =>
     cluster.nodes.every(({ peer }) => peer.address !== socketAddressIn(url)?.address)
   const toDeclareGone = memberList(observed) === undefined ? [] : unstarted.filter(isElsewhere)
-  const recover = recoverLine(
-    cluster,
-    observed,
-    undefined,
-    toDeclareGone.map(({ id }) => id),
-  )
+  const recover =
+    toDeclareGone.length === 0
+      ? `form the cluster again without it, with the data that it has: ${suggest`recover`}`
+      : `if it cannot start there, form the cluster again without it, with the data that it has: ${suggest`recover --gone ${toDeclareGone.map(({ id }) => id).join(',')}`}`
   return unstarted.map(({ id, node = id, peerUrls }) =>
     warningOn(node, {
       code: 'voter-never-started',
       message: `etcd counts a voter at ${peerUrls.join(', ')} that was added, but has never started`,
       next:
         ableToVote.length < quorumOf(voters.length)
-          ? `form the cluster again without it, with the data that it has: ${recover}`
+          ? recover
           : 'bring the other members back; it can be removed once they have a quorum',
     }),
   )

@@ -11,9 +11,12 @@ import { typedOperation } from '../typed-operation.ts'
 import { unfinishedOperation } from '../unfinished.ts'
 import { possiblyRemovedMembers } from './possibly-removed.ts'
 
-/** The advice if these hosts are permanently lost, and too few members are left for a quorum. */
+/**
+ * The advice if these hosts are permanently lost, and too few members are left for a quorum. It has no `--gone`, so
+ * that `recover` asks whether they cannot start again.
+ */
 export function recoverAdvice(lost: readonly NodeName[]): string {
-  return `if ${lost.join(' and ')} cannot be repaired, form a new cluster with the data that is left: ${suggest`recover --gone ${lost.join(',')}`}`
+  return `if ${lost.join(' and ')} cannot be repaired, form a new cluster with the data that is left: ${suggest`recover`}`
 }
 
 /** The hosts that may be lost: nothing answers at their SSH address, and no member is connected to their member. */

@@ -127,7 +127,7 @@ test('the data of the leaving member is recovered after the other one is lost', 
   await killHost('node1')
   const refused = await expectEnd(site.run(removeSecond), 3, /node2 may have a copy/)
   await expectDone(site.run([...advised(refused, /--abort/), '--yes']))
-  await expectStatus(/recover --gone node1/)
+  await expectStatus(/if node1 cannot be repaired.*etcd-deploy recover/)
   await expectDone(site.run(['recover', '--gone', 'node1', '--yes']))
   expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('yes\n')
 })

@@ -82,7 +82,7 @@ test('the advice leads out if a voter dies while a removed member still has its 
   await hostOutput('node3', 'systemctl stop etcd')
   await runUntil(['member replace', 'node3', '--yes'], '"change-end".*remove node3 from')
   await killHost('node1')
-  await expectAdvice(/^recover --gone node1\b/)
+  await expectAdvice(/^recover\b(?!.*--gone)/)
   await expectDone(site.run(['recover', '--gone', 'node1', '--from', 'node2', '--yes']))
   await expectBoth()
 })

@@ -98,7 +98,7 @@ test(
     await hostOutput('node1', 'systemctl stop etcd')
     const { quorum, warnings } = JSON.parse((await site.run('status')).stdout) as ClusterStatus
     expect(quorum).toMatchObject({ voters: 1, healthy: 0 })
-    expect(JSON.stringify(warnings)).toContain('etcd-deploy recover --gone node1')
+    expect(JSON.stringify(warnings)).toMatch(/if node1 cannot be repaired.*etcd-deploy recover/)
     const recover = ['recover', '--gone', 'node1', '--yes']
     const unknown = await expectEnd(site.run(recover), 3, coded('leader-unknown'))
     await expectDone(site.run(advised(unknown, /^exec/)))

@@ -55,7 +55,9 @@ describe('one survivor forms a new cluster, and the dead hosts are stopped when 
 
   test('status advises recover', async () => {
     await untilLeaderless('node1')
-    expect((await site.run('status')).stdout).toContain('etcd-deploy recover --gone node2,node3')
+    const { stdout } = await site.run('status')
+    expect(stdout).toContain('etcd-deploy recover')
+    expect(stdout).not.toContain('--gone')
   })
 
   test('recover is refused until the user names the dead hosts', async () => {

@@ -62,7 +62,7 @@ describe('a member stays down if its cluster was replaced, and only then', long,
     await expectDone(site.run(recover))
     const { node1 = {} } = site.inventory.nodes
     const all = site.inventory.nodes
-    site.edit({ nodes: { node1 } as typeof all })
+    site.edit({ nodes: { node1 } })
     site = await nextJob(site)
     await expectDone(site.run('rotate-certs'))
     await expectDone(site.run(['snapshot restore', '--replace', '--latest', '--yes']))

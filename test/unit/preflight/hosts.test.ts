@@ -242,7 +242,7 @@ describe('up stops before any change because of', () => {
     const hosts = new Map(Object.entries({ node1: away, node2: host(of, 'node2'), node3: host(of, 'node3') }))
     expect(preflight(of, { hosts }, { isFormed: true })[0]?.error.next.join()).toContain(lost)
     // Here the other hosts have no data.
-    expect(found(away, { formed: true })[0]?.error.next.join()).toContain('etcd-deploy recover --gone node1')
+    expect(found(away, { formed: true })[0]?.error.next.join()).toMatch(/etcd-deploy recover(?! --gone)/)
     expect(found(away, { formed: false })[0]?.error.next.join()).not.toContain(lost)
   })
 

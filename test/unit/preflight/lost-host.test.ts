@@ -96,9 +96,7 @@ test('if the quorum is lost with two hosts, the commands lead to a new cluster w
       ['node3', away],
     ]),
   }
-  expect(unreachableHostAdvice(of, 'node3', state)).toEqual([
-    expect.stringMatching(/etcd-deploy recover --gone node2,node3$/),
-  ])
+  expect(unreachableHostAdvice(of, 'node3', state)).toEqual([expect.stringMatching(/etcd-deploy recover$/)])
 })
 
 test('a learner does not count among the members that are left', () => {
@@ -106,7 +104,7 @@ test('a learner does not count among the members that are left', () => {
     host(of, name, { etcd: etcd(of, name, { healthy: false, members: undefined }, { isLearner }) })
   const hosts = new Map(Object.entries({ node1: left('node1', false), node2: left('node2', true), node3: away }))
   expect(unreachableHostAdvice(of, 'node3', { hosts })).toEqual([
-    expect.stringMatching(/etcd-deploy recover --gone node3$/),
+    expect.stringMatching(/^if node3 cannot .*etcd-deploy recover$/),
   ])
 })
 
@@ -121,7 +119,7 @@ describe('beside a lost host and a member without a leader', () => {
     )
 
   test('a host without data leaves only a recovery', () => {
-    expect(advice(empty)).toMatch(/^[^\n]+etcd-deploy recover --gone node3$/)
+    expect(advice(empty)).toMatch(/^[^\n]+etcd-deploy recover$/)
   })
 
   test('a disk that is not mounted may still have the data for a quorum', () => {

@@ -51,5 +51,5 @@ export async function endMembers(
 
 /** The advice during a restore for a host that does not answer. */
 function ifLost(name: string): string[] {
-  return [`if this host is dead or switched off, run the same command again with ${name} in --gone`]
+  return [`if this host is dead and cannot start again, run the same command again with ${name} in --gone`]
 }

@@ -45,7 +45,9 @@ export function downProvider(
         const isLost = without.has(node.name)
         const furtherAdvice = [
           ...(isLost
-            ? [`a restore without this host needs: ${suggest`snapshot restore FILE --gone ${node.name}`}`]
+            ? [
+                `if it cannot start again, a restore without this host needs: ${suggest`snapshot restore FILE --gone ${node.name}`}`,
+              ]
             : ifLost(node.name)),
           `if this host ever starts again, its member accepts writes; to stop it, run there as root: systemctl disable --now ${cluster.service.name}`,
         ]
@@ -67,7 +69,7 @@ export function downProvider(
 
 function lostHostAdvice(name: string): string[] {
   return [
-    `if this host is lost permanently: ${suggest`down --without ${name}`}`,
-    `or, to restore a snapshot without it: ${suggest`snapshot restore --replace FILE --gone ${name}`}`,
+    `if this host is dead and cannot start again: ${suggest`down --without ${name}`}`,
+    `or, if it cannot start again, to restore a snapshot without it: ${suggest`snapshot restore --replace FILE --gone ${name}`}`,
   ]
 }

@@ -34,7 +34,7 @@ describe('without quorum, and with a new host in the inventory', () => {
     expect(shown).toContain('quorum is lost: 2 of 2 needed, 0 healthy')
     expect(shown).toContain('node3: absent: it is no member yet')
     expect(shown).toContain('docs/emergencies.md')
-    expect(lostQuorumProblems(three, lost.observed, voters)[0]?.error.next.join()).toContain('recover --gone node2')
+    expect(lostQuorumProblems(three, lost.observed, voters)[0]?.error.next.join()).toMatch(/if node2 .* recover$/)
   })
 
   test('a member that the inventory lacks still counts', () => {

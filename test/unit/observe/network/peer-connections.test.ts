@@ -69,7 +69,7 @@ describe('with DNS names, a connection shows that the member of a silent host ru
       ...resolved.map((each) => `resolves ${each}`),
       ...remotes.map((remote) => `connected 0100000A:9C40 ${remote}:094C 01`),
     ]
-    const read = readEtcd({ code: 0, stdout: lines.join('\n') })
+    const read = readEtcd({ code: 0, stdout: lines.join('\n'), firstLineAtMs: 0 })
     const node1 = host(of, 'node1', { etcd: read && { ...read, healthy: true, members } })
     const node2 = host(of, 'node2', {
       addresses: [{ address: '10.0.0.2', device: 'eth0' }],

@@ -13,7 +13,7 @@ const observed = { hosts: new Map([['node1', host(of, 'node1', { etcd: waiting }
 test('names the member for which the others wait, although the inventory no longer has it', () => {
   const [problem] = leftOutMembers(edited, store, observed)
   expect(problem).toMatchObject({ warning: true, error: { host: 'node3' } })
-  expect(problem?.error.next.join()).toContain('recover --gone node3')
+  expect(problem?.error.next.join()).toMatch(/if node3 cannot .* recover$/)
   expect(leftOutMembers(of, store, observed)).toEqual([])
 })
 
@@ -23,7 +23,9 @@ test('is silent if the others serve: the member may have been removed', () => {
 
 test('the recovery also names the lost hosts, as it needs all of them', () => {
   const hosts = new Map([...observed.hosts, ['node2', away] as const])
-  expect(leftOutMembers(edited, store, { hosts })[0]?.error.next.join()).toContain('recover --gone node2,node3')
+  expect(leftOutMembers(edited, store, { hosts })[0]?.error.next.join()).toMatch(
+    /if node2 and node3 cannot .* recover$/,
+  )
 })
 
 test('is silent if a replacement has set the member up on its new host', () => {

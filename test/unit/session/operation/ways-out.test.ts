@@ -36,6 +36,6 @@ test.each<[string, ObservedHost, string]>([
 test('without a quorum, no member can be repaired, so the way out is recover', async () => {
   const hosts = new Map(Object.entries({ node1: stopped(of, 'node1'), node2: away, node3: away }))
   const next = await readCommandsToEnd(sampleSession({ cluster: of }), record, { hosts })
-  expect(next.at(-1)).toMatch(/: etcd-deploy recover --gone node2,node3$/)
+  expect(next.at(-1)).toMatch(/node2 and node3 .*: etcd-deploy recover$/)
   expect(next.join()).not.toContain('member remove')
 })
