@@ -112,7 +112,8 @@ export interface BackupOptions {
   metricsDirectory?: string
   /**
    * A command that copies each backup to another place. `{file}` stands for the backup's path, `{name}` for a unique
-   * name, and `{secrets}` for the directory with the files of `secrets`.
+   * name, and `{secrets}` for the directory with the files of `secrets`. For restic, use `{directory}` instead of
+   * `{file}`: it has all that a restore needs.
    */
   copyWith?: string[]
   /** Files for `copyWith`, by their names on the hosts. Only root can read them there. */

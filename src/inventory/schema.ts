@@ -281,9 +281,9 @@ const backup = z.strictObject({
     .check(
       asCheck((words) => {
         if (words.length === 0) return 'is empty: name the program and its arguments'
-        return words.some((word) => word.includes('{file}'))
+        return words.some((word) => /\{(file|directory)\}/.test(word))
           ? undefined
-          : 'does not contain {file}, the path of the backup'
+          : 'contains neither {file}, the path of the backup, nor {directory}'
       }),
     )
     .exactOptional(),

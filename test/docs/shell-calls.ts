@@ -11,6 +11,8 @@ export function shellCalls(line: string): string[][] {
   try {
     for (const program of programsOf(line)) standIn(join(program.includes('/') ? folder : bin, program))
     writeFileSync(calls, '')
+    // The manual lets commands write into this directory.
+    mkdirSync(join(folder, 'secrets'))
     execFileSync('/bin/sh', ['-euc', `cd() { :; }\n${line}`], { cwd: folder, env: { PATH: bin, CALLS: calls } })
     return readFileSync(calls, 'utf8')
       .split('\0\n\0')
@@ -23,7 +25,7 @@ export function shellCalls(line: string): string[][] {
 
 /** Returns all words in the place of a program. Built-in commands of the shell are among them, but their replacement never runs. */
 function programsOf(line: string): string[] {
-  return [...line.matchAll(/(?:^|[|&;(])\s*([\w.][\w./-]*)/g)].map(([, program = '']) => program)
+  return [...line.matchAll(/(?:^|[|&;(])\s*(?:do )?([\w.][\w./-]*)/g)].map(([, program = '']) => program)
 }
 
 /** The replacement writes its line at once, because programs in a pipe write at the same time. */

@@ -1,4 +1,5 @@
-import { existsSync, rmSync } from 'node:fs'
+import { createReadStream, existsSync, rmSync } from 'node:fs'
+import { text } from 'node:stream/consumers'
 
 import { DeployError } from '#base/errors.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
@@ -6,7 +7,8 @@ import { journalInFiles, openJournals, saveJournal, type Journal } from '#featur
 import type { Session } from '#session/session.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { fetchedPath } from './backups/backup-name.ts'
-import { copiedBackups, type Copies } from './backups/copies.ts'
+import { copiedBackups, type CopiedBackup } from './backups/copied-backups.ts'
+import type { Copies } from './backups/copies.ts'
 import { fetchBackup } from './backups/fetch-backup.ts'
 import { readSnapshot } from './read-snapshot.ts'
 
@@ -18,17 +20,21 @@ export interface Archive {
   /** The newest first. */
   backups: readonly BackupJson[]
   /** Set for a directory. */
-  copies?: {
-    /** Verifies the file of a backup. If it is damaged, warns and returns false. */
-    isIntact(backup: BackupJson): Promise<boolean>
-    /** Backups without an .info file, whose cluster is unknown. They are left out of `backups` if others have one. */
-    undescribed: readonly { file: string; time: string }[]
-  }
+  copies?: ArchivedCopies
   journal(clusterId: string): Promise<Journal>
   /** Makes the hosts save the latest changes, which `journal` has from then on. */
   saveJournal?(): Promise<void>
   /** Calls `work` with the backup as a verified local file. A download for that purpose is deleted afterwards. */
   withFile<T>(backup: BackupJson, work: (snapshot: SnapshotToRestore) => Promise<T>): Promise<T>
+}
+
+export interface ArchivedCopies extends Copies {
+  /** Also the backups that lack their .db file or their .info file. */
+  known: readonly CopiedBackup[]
+  /** The IDs of the clusters whose journal has been opened, and has a file that cannot be used. */
+  brokenClusters: ReadonlySet<string>
+  /** Verifies the files of a backup, and warns of damaged ones. Returns false if none is intact. */
+  isIntact(backup: BackupJson): Promise<boolean>
 }
 
 export function archiveOnHosts(session: Session, backups: readonly BackupJson[]): Archive {
@@ -53,37 +59,53 @@ export function archiveOnHosts(session: Session, backups: readonly BackupJson[])
 }
 
 export function archiveIn(session: Session, copies: Copies): Archive {
-  const all = copiedBackups(session.cluster, copies)
+  const known = copiedBackups(session.cluster, copies)
+  const present = known.filter(({ files }) => files.length > 0)
   // A copy without an .info file has the cluster ID '0'. Such copies are used only if there are no others.
-  const described = all.filter(({ clusterId }) => clusterId !== '0')
-  const undescribed = all.filter(({ clusterId }) => clusterId === '0')
-  const read = (backup: BackupJson) => readSnapshot(session, all.find((each) => each === backup)?.file ?? backup.name)
-  const warn = (message: string): void => session.emit({ type: 'warning', message })
-  if (described.length === 0 && copies.files.some((file) => file.endsWith('.journal.gz')))
-    warn(`${copies.directory} has a journal, but no backup with a readable .info file, so the journal cannot be used`)
-  const journals = new Map<string, Journal>()
+  const described = present.filter(({ clusterId }) => clusterId !== '0')
+  const snapshots = new Map<BackupJson, Promise<SnapshotToRestore | undefined>>()
+  const read = (backup: BackupJson): Promise<SnapshotToRestore | undefined> =>
+    snapshots.getOrInsertComputed(backup, () => readIntactCopy(session, backup as CopiedBackup))
+  const journals = new Map<string, Promise<Journal>>()
+  const brokenClusters = new Set<string>()
   return {
-    backups: described.length > 0 ? described : undescribed,
-    copies: {
-      undescribed: described.length > 0 ? undescribed : [],
-      // Verify each copy, because the loss of a host may have truncated its last one.
-      isIntact: (backup) =>
-        read(backup).then(
-          () => true,
-          (error: unknown) => {
-            if (session.signal.aborted || !(error instanceof DeployError)) throw error
-            warn(`${error.message}, so it is left out`)
-            return false
-          },
-        ),
+    backups: described.length > 0 ? described : present,
+    copies: { ...copies, known, brokenClusters, isIntact: async (backup) => (await read(backup)) !== undefined },
+    journal: (clusterId) =>
+      journals.getOrInsertComputed(clusterId, () =>
+        journalInFiles(copies.files, clusterId, (file, cause) => {
+          brokenClusters.add(clusterId)
+          session.emit({ type: 'warning', message: `${file} cannot be used: ${cause}` })
+        }),
+      ),
+    async withFile(backup, work) {
+      const snapshot = await read(backup)
+      if (snapshot !== undefined) return work(snapshot)
+      throw new DeployError({
+        message: `${copies.directory} has no intact copy of ${backup.name}`,
+        next: 'copy the files again, or use another directory',
+      })
     },
-    async journal(clusterId) {
-      const journal =
-        journals.get(clusterId) ??
-        (await journalInFiles(copies.files, clusterId, (file, cause) => warn(`${file} is damaged: ${cause}`)))
-      journals.set(clusterId, journal)
-      return journal
-    },
-    withFile: async (backup, work) => work(await read(backup)),
   }
+}
+
+/** Returns the first intact file of a backup, and warns of the others. The loss of a host may have truncated a copy. */
+async function readIntactCopy(session: Session, backup: CopiedBackup): Promise<SnapshotToRestore | undefined> {
+  const leaveOut = (why: string): void => session.emit({ type: 'warning', message: `${why}, so it is left out` })
+  for (const file of backup.files) {
+    try {
+      const snapshot = await readSnapshot(session, file)
+      if (backup.sha256 === null || (await checksumAtEnd(file, snapshot.sizeBytes)) === backup.sha256) return snapshot
+      leaveOut(`${file} has another checksum than the .info file of that name`)
+    } catch (error) {
+      if (session.signal.aborted || !(error instanceof DeployError)) throw error
+      leaveOut(error.message)
+    }
+  }
+  return undefined
+}
+
+/** etcd appends the SHA-256 of the database to a snapshot. */
+function checksumAtEnd(file: string, sizeBytes: number): Promise<string> {
+  return text(createReadStream(file, { start: sizeBytes - 32, encoding: 'hex' }))
 }

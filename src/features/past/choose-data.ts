@@ -10,20 +10,24 @@ import type { Copies } from './backups/copies.ts'
 import { timeOf } from './backups/parse-backups.ts'
 import { refuseMissingFile, readListing, refuseUnknown } from './backups/read-backups.ts'
 import { readGenerations, generationAt, warnOfOtherGeneration } from './generations.ts'
+import { confirmIncompleteCopies, signsOfMissingCopies } from './incomplete-copies.ts'
 import { newestGoodBackup } from './newest-backup.ts'
-import { choosePoint, type PointChoice, type Point } from './point.ts'
+import { choosePoint, pointText, type PointChoice, type Point } from './point.ts'
 
 export interface DataChoice extends PointChoice {
   /** A local directory with copies of backups, which is searched instead of the hosts. */
   copies?: Copies | undefined
   /** Set by `snapshot restore`, which may be a rerun. `hasData`: a host still has a member of the present cluster. */
   restoring?: { hasData: boolean }
+  /** Set by `snapshot test`, which changes nothing, and so only warns of copies that may be incomplete. */
+  isTest?: true
 }
 
 /**
  * Chooses the point to restore: a backup, and how much of its journal (the saved log of later writes) to replay. The
  * user gives a backup's `name`, a `moment`, or neither for the latest data. Every restore gives the cluster a new ID,
  * so there may be backups of several IDs, and one of these is chosen first; by default that of the present cluster.
+ * Asks if a directory of copies may lack newer data. `pointText` describes the result in one line.
  */
 export async function chooseData(session: Session, choice: DataChoice): Promise<Point> {
   const archive = await openArchive(session, choice)
@@ -35,7 +39,7 @@ export async function chooseData(session: Session, choice: DataChoice): Promise<
     (await (moment ? clusterAt(session, archive, moment, presentId) : clusterOfRerun(session, archive, choice)))
   const wantedId = chosenId ?? presentId
   const idsWithBackups = new Set(backups.map((backup) => backup.clusterId))
-  await warnOfLoneJournals(session, archive, wantedId, choice.copies)
+  const loneJournals = await warnOfLoneJournals(session, archive, wantedId)
   // Refuse if the wanted cluster has no backup, unless there is just one cluster and the user has asked for no other.
   if ((idsWithBackups.size > 1 || chosenId !== undefined) && !idsWithBackups.has(wantedId ?? '')) {
     const journals = new Map<string, string>()
@@ -43,7 +47,20 @@ export async function chooseData(session: Session, choice: DataChoice): Promise<
     // This throws the error that lists the clusters.
     newestGoodBackup(backups, chosenId, journals)
   }
-  return choosePoint(session, archive, { ...choice, clusterId: chosenId })
+  const point = await choosePoint(session, archive, { ...choice, clusterId: chosenId })
+  if (archive.copies === undefined) return point
+  const signs = signsOfMissingCopies({
+    point,
+    copies: archive.copies,
+    journal: await archive.journal(point.backup.clusterId),
+    loneJournals,
+    inventory: session.cluster.backup,
+    moment,
+    wantsJournal: choice.journal,
+  })
+  await confirmIncompleteCopies(session, point, signs, choice.journal && choice.isTest !== true)
+  session.emit({ type: 'note', message: `the data is that of ${pointText(point, new Date())}` })
+  return point
 }
 
 /**
@@ -60,11 +77,7 @@ export function pointRequest({
 }
 
 async function openArchive(session: Session, { copies, name, clusterId }: DataChoice): Promise<Archive> {
-  if (copies !== undefined) {
-    for (const why of copies.leftOut)
-      session.emit({ type: 'warning', message: `${why}, so newer copies may be left out` })
-    return archiveIn(session, copies)
-  }
+  if (copies !== undefined) return archiveIn(session, copies)
   if (name !== undefined) refuseMissingFile(session.cluster, name)
   const { backups, unread } = await readListing(session)
   const isWanted = (backup: BackupJson): boolean =>
@@ -128,30 +141,33 @@ async function clusterOfRerun(session: Session, archive: Archive, choice: DataCh
   return source.clusterId
 }
 
-/** Warns if the wanted or a later cluster has a journal but no backup, because its writes cannot be restored. */
+/**
+ * Warns if the wanted or a later cluster has a journal but no backup, because its writes cannot be restored. Returns
+ * the warnings.
+ */
 export async function warnOfLoneJournals(
   session: Session,
   archive: Archive,
   wantedId: string | undefined,
-  copies?: Copies,
-): Promise<void> {
-  const { backups } = archive
+): Promise<string[]> {
+  const { backups, copies } = archive
   // The ID '0' stands for copies without an .info file, which may be of any cluster.
-  if (backups[0]?.clusterId === '0' || backups.some(({ clusterId }) => clusterId === wantedId)) return
+  if (backups[0]?.clusterId === '0' || backups.some(({ clusterId }) => clusterId === wantedId)) return []
   const idsWithJournals =
     copies?.files.flatMap((file) => segmentName.exec(basename(file))?.[1] ?? []) ??
     (await readSegments(session)).map(({ clusterId }) => clusterId)
   const newestMs = backups[0] === undefined ? 0 : markOfBackup(backups[0]).timeMs
+  const messages: string[] = []
   for (const id of new Set(idsWithJournals)) {
     if (backups.some(({ clusterId }) => clusterId === id)) continue
     const end = (await archive.journal(id)).segments.toSorted((a, b) => a.last - b.last || a.toMs - b.toMs).at(-1)
     if (end === undefined || (id !== wantedId && end.toMs < newestMs)) continue
-    session.emit({
-      type: 'warning',
-      code: 'journal-without-backup',
-      message: `the journal of the cluster ${id} reaches revision ${end.last} (${timeText(end.toMs)}), but no backup of that cluster was found, so its writes cannot be restored`,
-    })
+    messages.push(
+      `the journal of the cluster ${id} reaches revision ${end.last} (${timeText(end.toMs)}), but no backup of that cluster was found, so its writes cannot be restored`,
+    )
   }
+  for (const message of messages) session.emit({ type: 'warning', code: 'journal-without-backup', message })
+  return messages
 }
 
 /** The file name of a copied part of the journal. The group is the cluster ID. */

@@ -9,7 +9,7 @@ import {
   type Journal,
 } from '#features/journal/api.ts'
 import type { Session } from '#session/session.ts'
-import { bytesText, countText, secondsText } from '#ui/units.ts'
+import { ageText, bytesText, countText, secondsText } from '#ui/units.ts'
 import type { Archive } from './archive.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { markOfBackup } from './backups/choose-backup.ts'
@@ -62,17 +62,6 @@ export async function choosePoint(session: Session, archive: Archive, choice: Po
     })
   }
   if (replay !== undefined) reportReplay(session, backup, replay, moment === undefined)
-  const endMs = replay?.timeMs ?? Date.parse(backup.time)
-  // A copied backup without its .info file has no known cluster, so it was not considered.
-  const newerUndescribed = archive.copies?.undescribed.find(
-    ({ time }) => moment === undefined && Date.parse(time) > endMs,
-  )
-  if (newerUndescribed !== undefined)
-    session.emit({
-      type: 'warning',
-      message: `${newerUndescribed.file} is newer, but has no description, so its cluster is unknown`,
-      next: ['to use it, name this file instead of the directory'],
-    })
   const [latestBackup] = archive.backups
   // A restore gives the cluster a new ID. So a newer backup with another ID may mean that this controller knows only
   // the cluster from before a restore.
@@ -88,6 +77,29 @@ export async function choosePoint(session: Session, archive: Archive, choice: Po
       next: [`to use the data of that cluster, add --cluster-id ${latestBackup.clusterId}`],
     })
   return point
+}
+
+/** The last known time at which the cluster had the data of a point. */
+export function timeOfPoint({ backup, replay }: Point): string | undefined {
+  if (replay === undefined) return backup.time
+  return replay.timeMs === undefined ? undefined : new Date(replay.timeMs).toISOString()
+}
+
+/** One line that says where the data of a point comes from, and how new it is. */
+export function pointText(point: Point, now: Date): string {
+  const { archive, backup, replay } = point
+  const source = `the backup ${backup.name} ${replay ? 'and its journal ' : ''}${archive.copies ? 'in' : 'on'} ${backup.host}`
+  const time = timeOfPoint(point)
+  const revision = replay?.revision ?? backup.revision
+  const newness = [revision > 0 && `revision ${revision}`, time !== undefined && `as of ${timeWithAge(time, now)}`]
+  return `${source}: ${newness.filter((part) => part !== false).join(', ')}`
+}
+
+/** A time in the future has no age. */
+export function timeWithAge(time: string, now: Date): string {
+  const timeMs = Date.parse(time)
+  const ageS = (now.getTime() - timeMs) / 1000
+  return ageS < 0 ? timeText(timeMs) : `${timeText(timeMs)} (${ageText(ageS)} ago)`
 }
 
 async function latest(session: Session, archive: Archive, choice: PointChoice): Promise<Point> {

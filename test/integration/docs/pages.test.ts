@@ -37,6 +37,9 @@ test('every page with commands is followed, and no expectation is about a comman
     undo,
     upgrades,
   ].flatMap((pagesOf) => Object.entries(pagesOf(site, readerAt(site))))
-  expect(all.map(([page]) => page).toSorted()).toEqual(pages.filter((page) => commandLines(page).length > 0).toSorted())
+  // copies.test.ts runs the blocks of that page as a whole.
+  expect([...all.map(([page]) => page), 'docs/copies.md'].toSorted()).toEqual(
+    pages.filter((page) => commandLines(page).length > 0).toSorted(),
+  )
   expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])
 })

@@ -30,7 +30,7 @@ export async function typeLine(
 
 const program = fileURLToPath(import.meta.resolve('../../../bin/etcd-deploy.js'))
 
-export function readerAt({ folder }: Site): Reader {
+export function readerAt({ folder }: Pick<Site, 'folder'>): Reader {
   const home = join(folder, 'home')
   const bin = join(home, 'bin')
   /** These programs are only used if the machine lacks them. */

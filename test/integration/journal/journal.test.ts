@@ -151,7 +151,7 @@ test('after the loss of all hosts, the copies restore everything but the last in
 
   const run = await site.run(['recover', '--from', copies, '--yes'])
   expect(run.code, eventText(run)).toBe(0)
-  expect(warningsOf(run)).toContain('has no description')
+  expect(warningsOf(run)).toContain('has no .info file')
   expect(await keys()).toEqual(['first', 'leased', 'second'])
 })
 

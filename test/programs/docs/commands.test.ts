@@ -14,8 +14,8 @@ const firstWords = new Set(names.map((name) => name.split(' ')[0]))
 /** A message of etcd that looks like a command. */
 const quoted = ['member count is unequal']
 
-/** An alias calls no program. */
-const lines = pages.flatMap(commandLines).filter(({ text }) => !text.startsWith('alias '))
+/** These call no program. */
+const lines = pages.flatMap(commandLines).filter(({ text }) => !/^(alias|export) /.test(text))
 
 describe.each(lines)('$page:$line $text', ({ text }) => {
   const calls = shellCalls(text)

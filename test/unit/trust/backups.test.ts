@@ -7,7 +7,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { layoutOf } from '#deployed/layout.ts'
 import type { BackupJson } from '#features/past/backups/backup-model.ts'
 import { backupName, fetchedPath } from '#features/past/backups/backup-name.ts'
-import { copiedBackups, copiesIn } from '#features/past/backups/copies.ts'
+import { copiedBackups } from '#features/past/backups/copied-backups.ts'
+import { copiesIn } from '#features/past/backups/copies.ts'
 import { parseBackups } from '#features/past/backups/parse-backups.ts'
 import { listingWarnings } from '#features/past/backups/read-backups.ts'
 import { parseStatus } from '#features/recovery/on-hosts/examine-databases.ts'
@@ -154,7 +155,7 @@ describe('a directory of copies', () => {
   ])('keeps a backup with %s, but not that value', async (_, given, line) => {
     const directory = await directoryWith({ [`${given}.db`]: '', [`${given}.info`]: `revision=7\n${line}\n` })
     const backups = copiedBackups(of, copiesIn(directory)!)
-    expect(backups).toMatchObject([{ file: join(directory, `${given}.db`) }])
+    expect(backups).toMatchObject([{ files: [join(directory, `${given}.db`)] }])
     expectNarrow(backups[0]!)
   })
 

@@ -14,7 +14,7 @@ umask 077
 . ./metrics.sh
 . ../../../observe/probe/v2-keys.sh
 
-fail() { echo "backup failed: $1" >&2; exit 1; }
+fail() { printf 'backup failed: %s\n' "$1" >&2; exit 1; }
 # Only the stream from etcd runs at full speed, because etcd cannot reuse freed pages meanwhile.
 quietly() { nice -n 19 ionice -c 3 "$@"; }
 

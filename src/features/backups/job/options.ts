@@ -52,11 +52,11 @@ const defaultKeep = '8,14,8'
 
 /** Splits a quoted shell command into its words, with the placeholders such as `{file}` put back. */
 function parseCopyCommand(command: string, secrets: string): string[] {
-  const part = /'([^']*)'|"\$(file|name)"|\\'/g
+  const part = /'([^']*)'|"\$(file|name|outgoing)"|\\'/g
   const words = command.match(new RegExp(`(?:${part.source})+`, 'g')) ?? []
   return words.map((word) =>
     word.replaceAll(part, (_, text?: string, placeholder?: string) => {
-      if (placeholder !== undefined) return `{${placeholder}}`
+      if (placeholder !== undefined) return placeholder === 'outgoing' ? '{directory}' : `{${placeholder}}`
       return text === secrets ? '{secrets}' : (text ?? "'")
     }),
   )

@@ -41,6 +41,8 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
       .map((url) => `${other.name}=${url}`),
   )
   const { data, wal = '' } = cluster.paths
+  // Beside `{file}`, the text `{directory}` stays as it is, because it may be part of a script's `${directory}`.
+  const takesDirectory = backup.copyWith?.some((word) => word.includes('{file}')) === false
   const values = {
     cluster: name,
     node: node.name,
@@ -58,7 +60,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     keep_weekly: String(backup.keep.weekly),
     hold_days: String(holdDays),
     copy_paths: copyPaths(backup.copyWith ?? []).join(' '),
-    copies: backup.copyWith === undefined ? '' : 'yes',
+    copies: backup.copyWith === undefined ? '' : takesDirectory ? 'directory' : 'yes',
     // The script ignores this line. It makes the file change when the user removes a secret from the inventory, so that
     // the next run notices the removal.
     secrets: Object.keys(backup.secrets).join(' '),
@@ -70,10 +72,13 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
       backup_unit: `${cluster.service.name}-backup.service`,
     }),
   }
+  const placeholders = new Map([
+    takesDirectory ? ['{directory}', '"$outgoing"'] : ['{file}', '"$file"'],
+    ['{name}', '"$name"'],
+    ['{secrets}', quote(jobLayoutOf(cluster).secrets)],
+  ])
   // `copyWith` is the user's command that copies a backup off the host.
-  const command = (backup.copyWith ?? ['false'])
-    .map((word) => quoteWithPlaceholders(word, jobLayoutOf(cluster).secrets))
-    .join(' ')
+  const command = (backup.copyWith ?? ['false']).map((word) => quoteWithPlaceholders(word, placeholders)).join(' ')
   return `${managedHeader(cluster)}\n${programSettings(cluster, etcdctlOf(cluster))}${assignments(values)}copy_with() { quietly ${command}; }\n`
 }
 
@@ -102,10 +107,10 @@ export function assignments(values: Readonly<Record<string, string>>): string {
 }
 
 /** Quotes one word of `copyWith`, and replaces its placeholders, such as `{file}`, with the script's values. */
-function quoteWithPlaceholders(word: string, secrets: string): string {
-  const parts = word.split(/(\{file\}|\{name\}|\{secrets\})/).filter((part) => part !== '')
-  const placeholders: Record<string, string> = { '{file}': '"$file"', '{name}': '"$name"', '{secrets}': quote(secrets) }
-  return parts.length === 0 ? "''" : parts.map((part) => placeholders[part] ?? quote(part)).join('')
+function quoteWithPlaceholders(word: string, placeholders: ReadonlyMap<string, string>): string {
+  const anyPlaceholder = new RegExp(`(${[...placeholders.keys()].map(RegExp.escape).join('|')})`)
+  const parts = word.split(anyPlaceholder).filter((part) => part !== '')
+  return parts.length === 0 ? "''" : parts.map((part) => placeholders.get(part) ?? quote(part)).join('')
 }
 
 export function backupService(cluster: HostCluster): string {

@@ -3,9 +3,11 @@
 
 # shellcheck disable=SC2031,SC2034,SC2154 # The settings file, segments.sh and save.sh set and use variables
 # A copy that hangs must not prevent the next runs.
-quietly() { timeout $((60 + $(stat -c %s "$file") / 100000)) "$@"; }
+quietly() { timeout $((60 + $(size_of_copy) / 100000)) "$@"; }
 
-copy_journal() {
+copy_journal() { if [ "$copies" = directory ]; then copy_with_backup; else copy_segments; fi; }
+
+copy_segments() {
   segments "$folder" >"$work/all"
   # The list forgets the segments that were removed.
   { grep -sxFf "$work/all" "$journal/copied" || :; } >"$work/copied"
@@ -23,12 +25,32 @@ copy_journal() {
 }
 
 copy_open() {
-  read_name "$newest"
-  turn=b copied_last=''
-  [ ! -e "$journal/open-copy" ] || read -r turn copied_last <"$journal/open-copy" || :
-  { [ "$s_after" != "$s_last" ] && [ "$copied_last" != "$s_last" ]; } || [ -e "$journal/uncopied-leases" ] || return 0
+  has_news || return 0
   if [ "$turn" = a ]; then turn=b; else turn=a; fi
   copy_beside "$journal/$newest" "$cluster-$cluster_id-open-$turn-$node.journal.gz"
-  echo "$turn $s_last" >"$journal/open-copy"
-  rm -f "$journal/uncopied-leases"
+  note_copied
 }
+
+# For {directory}. The backup is one that the target has already, because the upload of a database would hold up the next runs.
+copy_with_backup() {
+  if has_news; then
+    base=''
+    for each in $(good_by_revision "$folder"); do
+      read_info "$folder/$each"
+      if [ "$i_copied" ]; then base=$each; break; fi
+    done
+    copy_directory journal "$base"
+    note_copied
+  fi
+  touch "$journal/all-copied"
+}
+
+# An idle cluster also has news after each backup, as only a segment tells a restore that no writes followed that backup.
+has_news() {
+  read_name "$newest"
+  turn=b copied_last='' newest_last=$s_last
+  [ ! -e "$journal/open-copy" ] || read -r turn copied_last <"$journal/open-copy" || :
+  [ "$copied_last" != "$newest_last" ] || [ -e "$journal/uncopied-leases" ] ||
+    [ "$(find "$folder" -ignore_readdir_race -maxdepth 1 -name '*.db' -newer "$journal/open-copy")" ]
+}
+note_copied() { echo "$turn $newest_last" >"$journal/open-copy"; rm -f "$journal/uncopied-leases"; }

@@ -16,7 +16,7 @@ umask 077
 . ./leases.sh
 . ./copy.sh
 
-fail() { echo "journal failed: $1" >&2; exit 1; }
+fail() { printf 'journal failed: %s\n' "$1" >&2; exit 1; }
 is_full() { [ "$(stat -c %s "$journal/$1")" -ge 4194304 ]; }
 
 # Sets `last` to the revision that is saved, and `open` to the segment that this run continues, if there is one.

@@ -1,4 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
+import { basename } from 'node:path'
 
 import { markIn, notesIn, startIn } from './contents.ts'
 import { Journal } from './journal.ts'
@@ -7,7 +8,7 @@ import { BrokenSegment, mostSegmentBytes, segmentOf, verified, type Segment } fr
 /**
  * Opens the journal of a cluster (the changes that its hosts save between backups) from local copies of its files, the
  * segments, as the inventory's `backup.copyWith` makes them. `onBroken` is called for a damaged copy of a segment that
- * was still growing, and for a segment that was unpacked.
+ * was still growing, and for the first segment that is only there in another form, such as unpacked or encrypted.
  */
 export async function journalInFiles(
   files: readonly string[],
@@ -15,13 +16,17 @@ export async function journalInFiles(
   onBroken: (file: string, cause: string) => void,
 ): Promise<Journal> {
   const segments: Segment[] = []
+  const ofCluster = files.filter((file) => basename(file).includes(`${clusterId}-`))
+  const usable = ofCluster.filter((file) => file.endsWith('.journal.gz'))
+  const usableNames = new Set(usable.map((file) => basename(file)))
+  const changed = ofCluster.find((file) => {
+    const stem = /^.*\.journal/.exec(basename(file))?.[0]
+    return stem !== undefined && !usableNames.has(`${stem}.gz`)
+  })
   // Browsers and some clients of object stores unpack .gz files while they download them.
-  const unpacked = files.find(
-    (file) => file.endsWith('.journal') && file.includes(`${clusterId}-`) && !files.includes(`${file}.gz`),
-  )
-  if (unpacked !== undefined)
-    onBroken(unpacked, 'it was unpacked; fetch the segments again as they are, with the ending .gz')
-  for (const file of files.filter((each) => each.endsWith('.journal.gz') && each.includes(`${clusterId}-`))) {
+  if (changed !== undefined)
+    onBroken(changed, 'it was unpacked, renamed or is still encrypted; a segment must end with .journal.gz')
+  for (const file of usable) {
     const sizeBytes = (await stat(file).catch(() => undefined))?.size ?? 0
     // The name of a finished segment describes it completely, so only a growing one must be read.
     const segment = segmentOf(file, sizeBytes) ?? (await growingSegmentOf(file, sizeBytes, onBroken))

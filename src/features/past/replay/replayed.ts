@@ -177,9 +177,3 @@ export async function localData(session: Session, point: Point, file?: string): 
   if (replay !== undefined) return replayed(session, point, replay, file)
   return archive.copies && archive.withFile(backup, (snapshot) => Promise.resolve(snapshot))
 }
-
-/** The last known time at which the cluster had the data of a point. */
-export function timeOfPoint({ backup, replay }: Point): string | undefined {
-  if (replay === undefined) return backup.time
-  return replay.timeMs === undefined ? undefined : new Date(replay.timeMs).toISOString()
-}

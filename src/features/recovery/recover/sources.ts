@@ -20,6 +20,7 @@ import {
   reportReplay,
   timeOfPoint,
   unpackedSnapshot,
+  refuseUnusableCopies,
   warnOfLoneJournals,
   type BackupJson,
   type Point,
@@ -93,6 +94,7 @@ export async function findSources(session: Session, search: SourceSearch): Promi
     const point = await chooseData(session, { ...choice, copies })
     return [...sources, sourceAt(point, from)]
   }
+  refuseUnusableCopies(resolve(from))
   if (existsSync(from))
     return [...sources, await localFile(session, from, copyPath(session, clusterId, 'unpacked'), skipHashCheck)]
   throw usageError(`--from ${from}: no survivor, backup or file has this name`, [

@@ -4,7 +4,15 @@ import { resolve } from 'node:path'
 import { usageError } from '#base/errors.ts'
 import { momentOf, type Moment } from '#etcd/moment.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
-import { backupName, copiesIn, isLargeFile, readSnapshot, unpackedSnapshot, type Copies } from '#features/past/api.ts'
+import {
+  backupName,
+  copiesIn,
+  isLargeFile,
+  readSnapshot,
+  refuseUnusableCopies,
+  unpackedSnapshot,
+  type Copies,
+} from '#features/past/api.ts'
 import type { Session } from '#session/session.ts'
 import { type Data } from '../restore/data.ts'
 
@@ -58,6 +66,7 @@ export async function withSourceArgument<T>(
     throw usageError(`--at and --revision cannot be used with ${options.latest === true ? '--latest' : '--no-journal'}`)
   const copies = word === undefined ? undefined : copiesIn(resolve(word))
   if (copies !== undefined) return work({ copies, moment })
+  if (word !== undefined) refuseUnusableCopies(resolve(word))
   // Exactly one of the two must select the data: the argument, or an option (`--latest`, `--at`, `--revision`).
   if ((word === undefined) === (options.latest !== true && moment === undefined))
     throw usageError('name a snapshot or a backup, or add --latest for the newest backup')

@@ -68,7 +68,15 @@ async function testBackup(
 ): Promise<void> {
   // `formed` is a host's marker of the bootstrapped cluster.
   const presentId = reachedHosts(observed).flatMap(([, { formed }]) => formed?.clusterId ?? [])[0]
-  const point = await chooseData(session, { copies, name: requestedName, moment, clusterId, presentId, journal })
+  const point = await chooseData(session, {
+    copies,
+    name: requestedName,
+    moment,
+    clusterId,
+    presentId,
+    journal,
+    isTest: true,
+  })
   const { backup } = point
   const { name, host, suspect } = backup
   // Test the backup itself on its host. Only this test marks the backup as tested.

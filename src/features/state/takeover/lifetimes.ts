@@ -18,7 +18,9 @@ export interface ClusterLifetime {
 /** The lifetime of each etcd cluster among the copies, the latest first. */
 export async function readLifetimes(copies: Copies, name: string): Promise<ClusterLifetime[]> {
   // The ID '0' stands for a backup whose cluster is unknown.
-  const described = copiedBackups({ name }, copies).filter(({ clusterId }) => clusterId !== '0')
+  const described = copiedBackups({ name }, copies).filter(
+    ({ clusterId, files }) => clusterId !== '0' && files.length > 0,
+  )
   const lifetimes: ClusterLifetime[] = []
   for (const [clusterId, backups] of Map.groupBy(described, (backup) => backup.clusterId)) {
     // Ignore damaged segments here, as the restore warns of them later.

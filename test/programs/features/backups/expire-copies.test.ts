@@ -1,19 +1,19 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, utimesSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { commandLines } from '../../../docs/command-lines.ts'
 import { copyPackages } from '../../../integration/support/copy-programs.ts'
 import { temporaryFolder } from '../../../unit/steps/local-script.ts'
 
-// The manual's commands that delete copies, with the real programs. They run at the target, so they need no host.
-const manual = readFileSync(new URL('../../../../docs/backups.md', import.meta.url), 'utf8')
+// The manual's commands that delete copies, with the real programs and copies of many ages. They need no host.
 const packages = await copyPackages()
 
-function commandInManual(start: string): string {
-  const [, command] = new RegExp(`\`(${start} [^\`]+)\``).exec(manual) ?? []
-  return command ?? expect.fail(`docs/backups.md has no command ${start}`)
+function commandInManual(part: string): string {
+  const command = commandLines('docs/copies.md').find(({ text }) => text.includes(part))?.text
+  return command ?? expect.fail(`docs/copies.md has no command with ${part}`)
 }
 
 /** The files that one run of a host copies, in their order. All but the database come from a temporary directory. */
@@ -28,8 +28,8 @@ const all = [...copiesOf(70), ...recent]
 const recentNames = recent.map(({ path }) => basename(path)).toSorted()
 
 test(
-  'restic forget keeps every file of the recent backups, and removes the old ones',
-  { timeout: 120_000 },
+  'restic forget keeps every file of the recent backups, in a repository with both kinds of snapshots',
+  { timeout: 180_000 },
   async ({ skip }) => {
     if ('reason' in packages) return skip(packages.reason)
     const folder = await temporaryFolder(onTestFinished)
@@ -41,27 +41,36 @@ test(
       RESTIC_PASSWORD: 'of this test',
     }
     const sh = (command: string): string => execFileSync('sh', ['-c', command], { cwd: folder, env, encoding: 'utf8' })
-    sh('restic init')
+    const backUp = (path: string, time: Date, options = ''): string =>
+      sh(`restic backup ${options} --time '${time.toISOString().slice(0, 19).replace('T', ' ')}' "$PWD/${path}"`)
+    const left = (): string[] =>
+      (JSON.parse(sh('restic snapshots --json')) as { paths: string[] }[])
+        .flatMap(({ paths }) => paths.map((path) => basename(path)))
+        .toSorted()
+    sh('restic init; mkdir .copy.journal')
     for (const { path, time } of all) {
-      const moment = time.toISOString().slice(0, 19).replace('T', ' ')
-      sh(`mkdir -p $(dirname ${path}); echo ${path} >${path}; restic backup --time '${moment}' "$PWD/${path}"`)
+      sh(`mkdir -p $(dirname ${path}); echo ${path} >${path}`)
+      backUp(path, time)
+      if (path.endsWith('.db')) backUp('.copy.journal', time, '--tag etcd')
     }
-    sh(commandInManual('restic forget'))
-    const left = (JSON.parse(sh('restic snapshots --json')) as { paths: string[] }[]).flatMap(({ paths }) => paths)
-    expect(left.map((path) => basename(path)).toSorted()).toEqual(recentNames)
+    const directories = ['.copy.journal', '.copy.journal']
+    sh(commandInManual('restic forget --tag'))
+    expect(left()).toEqual([...directories, ...all.map(({ path }) => basename(path)).toSorted()])
+    sh(commandInManual('restic forget --group-by'))
+    expect(left()).toEqual([...directories, ...recentNames])
     const database = join(folder, recent[0]!.path)
     expect(sh(`restic dump --path ${database} latest ${database}`)).toBe(`${recent[0]!.path}\n`)
   },
 )
 
 test('find deletes only the old copies, and never the directory that receives them', async () => {
-  const target = join(await temporaryFolder(onTestFinished), 'etcd')
-  const command = commandInManual('find').replace('/home/copies/etcd', target)
-  expect(command).toContain(target)
+  const home = await temporaryFolder(onTestFinished)
+  const target = join(home, 'etcd')
+  const command = commandInManual('-delete').replace(/^ssh \S+ /, '')
   mkdirSync(target)
   const expire = (): unknown => {
     utimesSync(target, all[0]!.time, all[0]!.time)
-    return execFileSync('sh', ['-c', command])
+    return execFileSync('sh', ['-c', command], { cwd: home })
   }
   expire()
   expect(existsSync(target)).toBe(true)

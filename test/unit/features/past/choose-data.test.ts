@@ -13,7 +13,7 @@ import { temporaryFolder } from '../../steps/local-script.ts'
 // The copies are empty files.
 vi.mock('#features/past/read-snapshot.ts', () => ({
   isLarge: () => false,
-  readSnapshot: () => Promise.resolve(),
+  readSnapshot: () => Promise.resolve({}),
 }))
 vi.stubEnv('TZ', 'UTC')
 
@@ -40,9 +40,17 @@ async function chosen(files: Record<string, string>, choice: Partial<DataChoice>
   const directory = await temporaryFolder(onTestFinished)
   for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text)
   const warnings: string[] = []
-  const emit = (event: RunEvent): void => void (event.type === 'warning' && warnings.push(event.message))
+  const emit = (event: RunEvent): void =>
+    void (event.type === 'warning' && event.code !== 'copies-incomplete' && warnings.push(event.message))
   const state = { openPki: () => Promise.resolve(undefined) }
-  const session = { cluster: of, state, connections: new Map(), emit, signal: new AbortController().signal }
+  const session = {
+    cluster: of,
+    state,
+    ask: { confirm: () => Promise.resolve(true) },
+    connections: new Map(),
+    emit,
+    signal: new AbortController().signal,
+  }
   const given = { moment: undefined, journal: true, copies: copiesIn(directory), ...choice }
   const result = await chooseData(sampleSession(session), given).then(
     ({ backup: { clusterId, revision }, replay }) => `${clusterId} ${replay?.revision ?? revision}`,

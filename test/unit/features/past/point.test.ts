@@ -46,7 +46,14 @@ async function chosen(choice: Partial<PointChoice>, { backups = [backup(6, 360),
   })
   const archive: Archive = {
     backups,
-    copies: { undescribed: [], isIntact: ({ name }) => Promise.resolve(name !== damaged) },
+    copies: {
+      directory: '/copies',
+      files: [],
+      leftOut: [],
+      known: [],
+      brokenClusters: new Set(),
+      isIntact: ({ name }) => Promise.resolve(name !== damaged),
+    },
     journal: () => Promise.resolve(journal),
     withFile: () => Promise.reject(new Error('unused')),
   }
