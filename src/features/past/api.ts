@@ -54,6 +54,6 @@ export {
 } from './keys/spools.ts'
 export { readTimeline, Timeline, type Jump } from './keys/timeline.ts'
 export { reportTimeOf } from './moments.ts'
-export { pointText, replayAfterBackup, reportReplay, timeOfPoint, timeWithAge, type Point } from './point.ts'
+export { pointText, replayAfterBackup, reportReplay, timeOfPoint, type Point } from './point.ts'
 export { isLarge, isLargeFile, readSnapshot, revisionOfFile } from './read-snapshot.ts'
 export { localData, verifyJournal, testPath } from './replay/replayed.ts'

@@ -96,7 +96,7 @@ export function pointText(point: Point, now: Date): string {
 }
 
 /** A time in the future has no age. */
-export function timeWithAge(time: string, now: Date): string {
+function timeWithAge(time: string, now: Date): string {
   const timeMs = Date.parse(time)
   const ageS = (now.getTime() - timeMs) / 1000
   return ageS < 0 ? timeText(timeMs) : `${timeText(timeMs)} (${ageText(ageS)} ago)`

@@ -7,7 +7,7 @@ import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import type { RestoredBy } from '#features/backups/api.ts'
-import { chooseData, localData, readSnapshot, pointRequest, timeOfPoint } from '#features/past/api.ts'
+import { chooseData, localData, readSnapshot, pointRequest, pointText, timeOfPoint } from '#features/past/api.ts'
 import { checkSnapshotFits } from '#preflight/data/snapshot-fits.ts'
 import { checkController } from '#session/operation/check-controller.ts'
 import { checkNoneLost, lostUnlessQuorumCanReturn } from '../on-hosts/lost-members.ts'
@@ -186,8 +186,15 @@ async function fetchBackupSource(
   const point = await chooseData(session, choice)
   const { backup } = point
   const prepared = await localData(session, point)
+  const description = pointText(point, new Date())
   if (prepared === undefined)
-    return { from: backup.name, kind: 'backup', time: backup.time, snapshot: await backupData(session, backup) }
+    return {
+      from: backup.name,
+      kind: 'backup',
+      time: backup.time,
+      description,
+      snapshot: await backupData(session, backup),
+    }
   const time = timeOfPoint(point)
-  return { from: prepared.file, kind: 'prepared', ...(time && { time }), snapshot: prepared }
+  return { from: prepared.file, kind: 'prepared', ...(time && { time }), description, snapshot: prepared }
 }

@@ -23,6 +23,8 @@ export interface RestoreSource<Snapshot extends Data = Data> {
   kind: 'file' | 'backup' | 'prepared'
   /** When the backup was saved, or the file was last written. */
   time?: string
+  /** For a backup that this run has chosen: one line on where the data comes from, and how new it is. */
+  description?: string
   /** The data. Its path is that of the unpacked file. */
   snapshot: Snapshot
 }
