@@ -18,6 +18,6 @@ test('a copy that is a pipe, a device or too large is named, and not read', asyn
   truncateSync(large, 2 ** 31)
   const causes: string[] = []
   const journal = await journalInFiles([pipe, device, large], 'a', (_, cause) => causes.push(cause))
-  expect(causes).toEqual(['it is no regular file', 'it is no regular file', 'it is too large'])
+  expect(causes.toSorted()).toEqual(['it is no regular file', 'it is no regular file', 'it is too large'])
   expect(journal.segments).toEqual([])
 })

@@ -109,8 +109,8 @@ function readDescription({
   } catch {
     return undefined
   }
-  // A last line without its end may be cut off in the middle of a value.
-  const text = whole.slice(0, whole.lastIndexOf('\n') + 1)
+  // A last line without its end may be cut off in the middle of a value, unless that has its full length.
+  const text = /\ncluster_id=[0-9a-f]{16}$/.test(whole) ? `${whole}\n` : whole.slice(0, whole.lastIndexOf('\n') + 1)
   const facts = new FieldLines(text)
   if (facts.number('revision') === null) return undefined
   const clusterId = facts.matching('cluster_id', /^[0-9a-f]{1,16}$/) ?? clusterIdInPath(path) ?? '0'

@@ -1,4 +1,8 @@
-import { expect, test, vi } from 'vitest'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+
+import { expect, onTestFinished, test, vi } from 'vitest'
 
 import { journalInFiles, openJournals } from '#features/journal/api.ts'
 import { eventsIn } from '#features/journal/read/contents.ts'
@@ -6,6 +10,7 @@ import type { Script } from '#host/host.ts'
 import type { Session } from '#session/session.ts'
 import { cluster as sampleCluster } from '../../observe/samples.ts'
 import { connectedTo, sampleSession } from '../../session/sample-session.ts'
+import { temporaryFolder } from '../../steps/local-script.ts'
 
 const savedS = 1_800_000_000
 
@@ -39,4 +44,20 @@ test('a segment that a download has unpacked is named', async () => {
   const onBroken = vi.fn<(file: string, cause: string) => void>()
   await journalInFiles(['/copies/test-a-open-a-node1.journal'], 'a', onBroken)
   expect(onBroken).toHaveBeenCalledWith('/copies/test-a-open-a-node1.journal', expect.stringContaining('unpacked'))
+})
+
+test('earlier copies of a growing segment count only if the later one is damaged or goes another way', async () => {
+  const folder = await temporaryFolder(onTestFinished)
+  const runs = (...marks: string[]): Buffer =>
+    Buffer.concat(['#journal 1 a 1', ...marks].map((line) => gzipSync(`${line}\n`)))
+  const early = [1, 2, 3, 4].map((revision) => `#mark ${revision}000 ${revision}`)
+  const later = runs(...early, '#mark 5000 5', '#mark 6000 6')
+  const ends = async (...copies: Buffer[]): Promise<number[]> => {
+    const files = copies.map((_, index) => join(folder, `${index}-a-open-a-node1.journal.gz`))
+    for (const [index, file] of files.entries()) writeFileSync(file, copies[index]!)
+    return (await journalInFiles(files, 'a', () => {})).segments.map(({ last }) => last)
+  }
+  expect(await ends(runs(...early), later, later)).toEqual([6])
+  expect(await ends(runs(...early, '#mark 5000 7'), later)).toEqual([6, 7])
+  expect(await ends(runs(...early), Buffer.from(later).fill(0, 130, 140))).toContain(4)
 })

@@ -32,6 +32,7 @@ test.each<[string, Record<string, string>, string[] | undefined]>([
   ['a description with CRLF', { [`${early}.db`]: '', [`${early}.info`]: info.replaceAll('\n', '\r\n') }, [`${early} abc 7`]],
   ['a description with a BOM and CR', { [`${early}.db`]: '', [`${early}.info`]: `\uFEFF${info.replaceAll('\n', '\r')}` }, [`${early} abc 7`]],
   ['a description that was cut off', { [`${early}.db`]: '', [`${early}.info`]: 'revision=7' }, [`${early} 0 0`]],
+  ['a description without its last line end', { [`${early}.db`]: '', [`${early}.info`]: 'revision=7\ncluster_id=0123456789abcdef' }, [`${early} 0123456789abcdef 7`]],
   ['the directory of a host', { [`0123456789ab/${early}.db`]: '', [`0123456789ab/${early}.info`]: 'revision=7\n' }, [`${early} 0123456789ab 7`]],
   ['a tree that restic has restored', { [`var/backups/etcd/abc/${early}.db`]: '', [`var/backups/etcd/abc/.copy.x1Y2z3/my-prod-${early}.info`]: info }, [`${early} abc 7`]],
   ['duplicates, one with a description that was cut off', { [`a/${early}.db`]: '', [`b/my-prod-${early}.db`]: '', [`a/my-prod-${early}.info`]: info, [`b/my-prod-${early}.info`]: 'revision=7' }, [`${early} abc 7`]],
