@@ -193,8 +193,10 @@ function readerWithPrograms(place: Pick<Site, 'folder'>): Reader {
   const root = 'folder' in programs ? programs.folder : ''
   const wrap = (name: string, command: string): void =>
     writeFileSync(join(reader.bin, name), `#!/bin/sh\n${command} "$@"\n`, { mode: 0o755 })
+  // The settings of this machine for AWS must not replace those of the page.
+  const unset = 'unset AWS_CA_BUNDLE AWS_PROFILE AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN'
   for (const name of ['restic', 'rclone', 'rsync', 'age', 'age-keygen'])
-    wrap(name, `LD_LIBRARY_PATH=$(echo ${root}/usr/lib/*-linux-gnu) exec ${root}/usr/bin/${name}`)
+    wrap(name, `${unset}\nLD_LIBRARY_PATH=$(echo ${root}/usr/lib/*-linux-gnu) exec ${root}/usr/bin/${name}`)
   // ssh takes the home directory from the user database, and not from HOME.
   wrap('ssh', 'exec /usr/bin/ssh -F none -i ~/.ssh/id_ed25519 -o UserKnownHostsFile="$HOME/.ssh/known_hosts"')
   return reader
@@ -258,10 +260,10 @@ async function loseEverything(site: Site, hosts: NodeName[]): Promise<Reader> {
   return readerWithPrograms({ folder })
 }
 
-/** Without a terminal and without --yes, so any question fails it. */
 async function expectRestored(heir: Reader): Promise<void> {
   const command = /`(etcd-deploy state restore [^`]+)`/.exec(read(page))?.[1]
-  const said = await typeBlock(heir, `ETCD_STATE_PASSPHRASE=$(cat secrets/state-passphrase) ${command} 2>&1`)
+  const said = await typeBlock(heir, `ETCD_STATE_PASSPHRASE=$(cat secrets/state-passphrase) ${command} --yes 2>&1`)
+  expect(said).not.toContain('may be incomplete')
   expect(said.replaceAll(/\s+/g, ' ')).toMatch(/and its journal in \S+: revision 4, as of /)
   await expectKeys()
 }
