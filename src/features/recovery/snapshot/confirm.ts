@@ -44,7 +44,10 @@ export async function confirmRestore(
   const file = onController(source)
   const time = source.kind === 'file' ? file && savedTime(file) : source.time
   const replaces = situation.clusterId !== undefined
-  await confirmDeadHosts(situation, namedDeadHosts(options), { source: source.from, finish: draft.finish })
+  await confirmDeadHosts(situation, namedDeadHosts(options), {
+    source: source.description ?? source.from,
+    finish: draft.finish,
+  })
   const users = await announceUsers(situation, restorationOf(draft), locationOfData(snapshot))
   // A file that the controller cannot read is most likely damaged. Test it first, which gives a clearer error than the
   // attempt to read the clients' locks in it.

@@ -50,7 +50,7 @@ export async function askToReplace(
   const howToCompare = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
   warnOfV2Keys(session, observed)
   printConsequences(session, {
-    source: source.from,
+    source: source.description ?? source.from,
     lost: [message, ...details, ...(present.how === 'later download' ? [howToCompare] : [])],
     first: stepsBeforeRestore(decision.locks),
   })
