@@ -1,3 +1,4 @@
+import { durationMs } from '#base/duration.ts'
 import type { EtcdStep } from '#desired/state.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { atLeast, compareVersions, sameSeries } from '#etcd/releases/versions.ts'
@@ -43,7 +44,7 @@ export async function joiningUpgrade(
     change: { mixesReleases: true, probes: [upgradeProbe], clusterDuring },
     // `add` wraps the step that adds the member to etcd's member list.
     ...(upgradePath.downgrade !== undefined &&
-      !atLeast(version, '3.6') && { add: (step) => [afterDowngradeCheck(step)] }),
+      !atLeast(version, '3.6') && { add: (step) => [afterDowngradeCheck(step, translated)] }),
     note: (name) => `${name} joins with etcd ${version}, which other members run`,
   }
 }
@@ -61,17 +62,22 @@ function releaseToJoin({ from, to, downgrade }: UpgradePath, others: ObservedSta
 }
 
 /**
- * Waits 8 s before a member is added, so that the leader can end a finished downgrade. etcd 3.5 neither shows a
- * downgrade nor has a command to end it. Its leader ends it within five seconds, but only while all members answer,
- * which a new one does not.
+ * Waits before a member is added, so that the leader can end a finished downgrade. etcd 3.5 neither shows a downgrade
+ * nor has a command to end it. Its leader ends it at its next check, by default within five seconds, but only while all
+ * members answer, which a new one does not.
  */
-function afterDowngradeCheck(add: EtcdStep): EtcdStep {
+function afterDowngradeCheck(add: EtcdStep, { nodes }: Cluster): EtcdStep {
+  const intervalsMs = nodes.map(
+    ({ settings }) => durationMs(settings['experimental-downgrade-check-time'] ?? '') ?? 5000,
+  )
+  const waitS = 3 + Math.ceil(Math.max(...intervalsMs) / 1000)
   return {
     ...add,
     next: (desired, observed) =>
       add.next(desired, observed).map((change) => ({
         ...change,
-        script: { ...change.script, text: `sleep 8\n${change.script.text}` },
+        script: { ...change.script, text: `sleep ${waitS}\n${change.script.text}` },
+        timeoutMs: change.timeoutMs + 1000 * waitS,
       })),
   }
 }

@@ -70,6 +70,16 @@ export function appliedCopyOf(database: string): string {
   return `${posix.dirname(database)}/tmp-with-log.db`
 }
 
+/** Finds that copy, if there is one, also after the database was renamed. */
+export async function findAppliedCopy(
+  context: ObserveContext,
+  database: Omit<HostFile, 'sizeBytes'>,
+): Promise<Required<HostFile> | undefined> {
+  if (context.connections.get(database.host)?.kind !== 'connected') return undefined
+  const file = await findFile(context, database)
+  return file && findFile(context, { host: file.host, path: appliedCopyOf(file.path) })
+}
+
 /** The databases that the members of these hosts have now. */
 export async function readDatabasesOn(context: ObserveContext, hosts: readonly NodeName[]): Promise<HostFile[]> {
   const lookups = hosts.map((host) => findFile(context, { host, path: databaseOf(context.cluster, host) }))

@@ -4,7 +4,7 @@ import { DeployError } from '#base/errors.ts'
 import { writeRecord, type LocatedRecord } from '#engine/located-record.ts'
 import type { Problem } from '#engine/problem.ts'
 import { changesAfter, storedRevision, type Lock, type Removal } from '#etcd/snapshot/locks.ts'
-import { findFile, readDatabasesOn, readPages, type HostFile } from '#observe/data/host-file.ts'
+import { findAppliedCopy, findFile, readDatabasesOn, readPages, type HostFile } from '#observe/data/host-file.ts'
 import { unlessFailing, type PageReader } from '#observe/data/read-pages.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
@@ -121,8 +121,11 @@ async function unchangedLocks(
   databases: readonly HostFile[],
   revision: number,
 ): Promise<Lock[] | undefined> {
+  const copies = await Promise.all(databases.map((file) => unlessFailing(session, findAppliedCopy(session, file))))
   const tails = await Promise.all(
-    databases.map((file) => unlessFailing(session, readLastWrites(session, file, revision))),
+    [...databases, ...copies.filter((copy) => copy !== undefined)].map((file) =>
+      unlessFailing(session, readLastWrites(session, file, revision)),
+    ),
   )
   if (tails.every((tail) => tail === undefined)) return undefined
   const changes = Map.groupBy(

@@ -1,11 +1,13 @@
 import { randomInt } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 
+import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { timeForSize } from '#base/time-for-size.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
 import { task } from '#engine/task.ts'
 import { BrokenLog, closingRecords, endOfLog, readLogFile, type LogEnd, type LogFile } from '#etcd/log-end.ts'
 import { readLogIds, type LogIds } from '#etcd/log-ids.ts'
@@ -15,7 +17,7 @@ import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { appliedCopyOf, findFile, readPages, type HostFile } from '#observe/data/host-file.ts'
 import type { Session } from '#session/session.ts'
-import type { SourceLog } from './choose.ts'
+import { isLogOverruled, type SourceLog } from './choose.ts'
 
 /** The database with all that a member has on its disk. If that is not certain, `doubt` says why. */
 export interface CompleteDatabase {
@@ -52,6 +54,20 @@ export async function withLogApplied(
     // A failed connection is no doubt about the data, and the next run may succeed.
     if (!(error instanceof BrokenLog || error instanceof BrokenDatabase)) throw error
     return { host, path, doubt: `its log may have later writes, but cannot be applied (${error.message})` }
+  }
+}
+
+/** Deletes the copies with writes that a later leader has discarded, so that no users or locks are read from them. */
+export async function removeOverruled(
+  { connections, fence, signal }: Session,
+  all: readonly CompleteDatabase[],
+  except?: NodeName,
+): Promise<void> {
+  const what = 'delete the copy of the database'
+  for (const { host, path } of all.filter((each) => each.host !== except && isLogOverruled(each.log, all))) {
+    const script = { text: 'rm -f -- "$1"', args: [appliedCopyOf(path)] }
+    const result = await runScript(hostOf(connections, host), script, { what, signal, fence, timeoutMs: 60_000 })
+    if (result.code !== 0) throw new DeployError(scriptFailure(host, what, result))
   }
 }
 

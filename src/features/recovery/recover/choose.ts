@@ -100,15 +100,20 @@ function rankOf(source: RecoverySource, all: readonly RecoverySource[]): number 
   return isOverruled(source, all) ? committedRevision(source) : (source.revision ?? 0)
 }
 
-/**
- * Whether the last writes of this survivor do not count, because another one has an entry of a later leader. That
- * leader had every acknowledged write. A former leader that was cut off may have any number of others.
- */
 function isOverruled({ log }: RecoverySource, all: readonly RecoverySource[]): boolean {
-  if (log === undefined || log.unconfirmed === 0) return false
-  return all.some(
-    (other) => other.revision !== undefined && other.log?.clusterId === log.clusterId && other.log.term > log.term,
+  return isLogOverruled(
+    log,
+    all.filter(({ revision }) => revision !== undefined),
   )
+}
+
+/**
+ * Whether the last writes in this log do not count, because another member has an entry of a later leader. That leader
+ * had every acknowledged write. A former leader that was cut off may have any number of others.
+ */
+export function isLogOverruled(log: SourceLog | undefined, all: readonly Pick<RecoverySource, 'log'>[]): boolean {
+  if (log === undefined || log.unconfirmed === 0) return false
+  return all.some((other) => other.log?.clusterId === log.clusterId && other.log.term > log.term)
 }
 
 /** The cluster has surely reached this revision with the same writes, as an entry raises it by at most one. */

@@ -23,7 +23,7 @@ import { checkRestore } from '../restore/obstacles.ts'
 import type { Restoration } from '../restore/recorded.ts'
 import { warnOfStopped } from '../restore/stop-members.ts'
 import { testFile } from '../restore/test-file.ts'
-import { withLogApplied, type CompleteDatabase } from './apply-log.ts'
+import { removeOverruled, withLogApplied, type CompleteDatabase } from './apply-log.ts'
 import { chooseSource, newestSourcesFirst, recoverySourceText } from './choose.ts'
 import { readSourceData, type SourceCandidate, type SourceSearch } from './sources.ts'
 import { stopSurvivors } from './survivors.ts'
@@ -84,7 +84,7 @@ async function choose(
   // `doubts` has the reason for each survivor whose database cannot be trusted.
   const doubts = await stopSurvivors(session, observed, side)
   // Read the databases of all survivors, unless `--from` has chosen one, or one `side` of a cluster that has split.
-  const databases = await applyLogs(session, candidates, side ?? (from === undefined ? undefined : [from]))
+  const { databases, others } = await applyLogs(session, candidates, side ?? (from === undefined ? undefined : [from]))
   const survivorNames = databases.map(({ host }) => host)
   const copyPathOf = (name: NodeName): string => copyPath(session, clusterId, name)
   const isLarge = staysOnHosts(cluster, expected)
@@ -105,6 +105,7 @@ async function choose(
   const chosen = chooseSource(sources, newestOfSide?.name ?? from, command)
   for (const source of sources)
     emit({ type: 'note', message: `${source === chosen ? 'source' : 'not used'}: ${recoverySourceText(source)}` })
+  await removeOverruled(session, [...databases, ...others], chosen.name)
   // Delete the local files that were not chosen: fresh copies of databases, and snapshots made from the journal.
   for (const [index, name] of (hostReadings ? [] : survivorNames).entries())
     if (name !== chosen.name && readings[index]?.earlierCopy === undefined) rmSync(copyPathOf(name))
@@ -118,22 +119,23 @@ async function choose(
 }
 
 /**
- * Returns the complete databases of the `named` survivors, or of all of this cluster. The logs of the others are
+ * Returns the complete databases of the `named` survivors, or of all of this cluster. The logs of the `others` are
  * applied too, as the new cluster gets their users, but they may fail.
  */
 async function applyLogs(
   session: Session,
   candidates: readonly SourceCandidate[],
   named: readonly string[] | undefined,
-): Promise<CompleteDatabase[]> {
+): Promise<Record<'databases' | 'others', CompleteDatabase[]>> {
   const survivors = candidates.filter(({ kind }) => kind === 'survivor')
-  const all = survivors.map(async ({ name, renamed, isOfOtherCluster }) => {
-    const applying = withLogApplied(session, { host: name, path: renamed ?? databaseOf(session.cluster, name) })
-    if (named?.includes(name) ?? isOfOtherCluster !== true) return [await applying]
-    await unlessFailing(session, applying)
-    return []
-  })
-  return (await Promise.all(all)).flat()
+  const wanted = survivors.filter(({ name, isOfOtherCluster }) => named?.includes(name) ?? isOfOtherCluster !== true)
+  const apply = ({ name, renamed }: SourceCandidate): Promise<CompleteDatabase> =>
+    withLogApplied(session, { host: name, path: renamed ?? databaseOf(session.cluster, name) })
+  const [databases, others] = await Promise.all([
+    Promise.all(wanted.map(apply)),
+    Promise.all(survivors.filter((each) => !wanted.includes(each)).map((each) => unlessFailing(session, apply(each)))),
+  ])
+  return { databases, others: others.filter((each) => each !== undefined) }
 }
 
 type SurvivorData = Pick<SourceCandidate, 'data' | 'revision' | 'keys' | 'sum' | 'doubt'> & {

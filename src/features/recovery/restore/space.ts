@@ -5,6 +5,7 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { databaseOf, findAppliedCopy } from '#observe/data/host-file.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { binariesMiB } from '#preflight/disk-space.ts'
 import type { Session } from '#session/session.ts'
@@ -45,11 +46,12 @@ export function shortages(
 }
 
 async function shortageProblems(
-  { cluster, connections, signal }: Session,
+  session: Session,
   host: NodeName,
   hostState: ReachedHost,
   { path, freeKiB, neededKiB }: Shortage,
 ): Promise<Problem[]> {
+  const { cluster, connections, signal } = session
   const script = { text: listUsage, args: [path, cluster.backup?.directory ?? ''] }
   const options = { what: 'see what takes the space', signal, timeoutMs: 60_000 }
   const { stdout } = await runScript(hostOf(connections, host), script, options)
@@ -58,8 +60,11 @@ async function shortageProblems(
     .toSorted((a, b) => b.mib - a.mib)
   // The upload of an interrupted run is used again.
   const uploadedMiB = usage.find(({ name }) => name === uploadDirectory(cluster, host))?.mib ?? 0
-  if (freeKiB + uploadedMiB * 1024 >= neededKiB) return []
-  const entries = path === clusterOn(cluster, host).paths.data ? hostState.dataEntries : hostState.walEntries
+  // So is the copy to which `recover` has applied the log: it takes the place of the snapshot.
+  const isData = path === clusterOn(cluster, host).paths.data
+  const copy = isData ? await findAppliedCopy(session, { host, path: databaseOf(cluster, host) }) : undefined
+  if (freeKiB + uploadedMiB * 1024 + (copy?.sizeBytes ?? 0) / 1024 >= neededKiB) return []
+  const entries = isData ? hostState.dataEntries : hostState.walEntries
   const renamed = entries.filter((entry) => entry.startsWith('member.')).map((entry) => `${path}/${entry}`)
   const hasBackups = usage.some(({ name }) => name === cluster.backup?.directory)
   return refusalOn(host, {

@@ -9,7 +9,7 @@ import { endMembers } from '#features/cluster/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { initialCluster, peerUrl } from '#inventory/network/urls.ts'
 import { clusterTokenOn } from '#observe/cluster-token.ts'
-import { readDatabasesOn } from '#observe/data/host-file.ts'
+import { databaseOf, readDatabasesOn } from '#observe/data/host-file.ts'
 import { survivorsOf } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -19,6 +19,8 @@ import { checkQuota } from '#preflight/data/snapshot-fits.ts'
 import type { Session } from '#session/session.ts'
 import { withLocks } from '#session/with-locks.ts'
 import { copyDatabase } from '#snapshots/copy-database.ts'
+import { withLogApplied } from '../recover/apply-log.ts'
+import { newestSourcesFirst, type RecoverySource } from '../recover/choose.ts'
 import { leastRaise } from './amounts.ts'
 import { copyPath } from './data.ts'
 import { largestDatabase } from './database-sizes.ts'
@@ -59,22 +61,25 @@ export async function rescueWrites(situation: Situation): Promise<Pick<Restorati
   if (mayHaveWrites.length === 0) return {}
   return withLocks(unlockedSession, async (session) => {
     await stopMembers(session, observed)
-    const copies: DataFile[] = []
+    const copies: (RecoverySource & { data: DataFile })[] = []
     for (const name of mayHaveWrites) {
       const file = copyPath(session, attempt.clusterId, name)
-      if (!(await copyDatabase(session, name, file)))
+      const { path, log, doubt } = await withLogApplied(session, { host: name, path: databaseOf(cluster, name) })
+      if (doubt !== undefined) session.emit({ type: 'warning', host: name, message: doubt })
+      if (!(await copyDatabase(session, name, file, { path })))
         session.emit({
           type: 'warning',
           host: name,
           message: `its database is damaged, so an earlier copy is used, which may lack its last writes: ${file}`,
         })
       const status = await snapshotStatus(file)
-      copies.push({ label: name, file, sha256: status.sha256, revision: servedRevision(status) })
+      const data = { label: name, file, sha256: status.sha256, revision: servedRevision(status) }
+      copies.push({ kind: 'survivor', name, ...data, log, data })
     }
-    const [rescued] = [...copies, ...(earlier?.rescued ? [earlier.rescued] : [])].toSorted(
-      (a, b) => b.revision - a.revision,
-    )
-    for (const { file } of copies) if (file !== rescued?.file) rmSync(file)
+    const [rescued] = [newestSourcesFirst(copies)[0]?.data, earlier?.rescued]
+      .filter((each) => each !== undefined)
+      .toSorted((a, b) => b.revision - a.revision)
+    for (const { data } of copies) if (data.file !== rescued?.file) rmSync(data.file)
     return rescued === undefined ? {} : { rescued, raise: leastRaise }
   })
 }

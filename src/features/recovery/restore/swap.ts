@@ -17,6 +17,7 @@ import type { Prepared } from '../prepare/ahead.ts'
 import { userProblems } from '../users/settle.ts'
 import { snapshotToUpload } from './data.ts'
 import { checkStillStopped } from './old-cluster.ts'
+import { applyOldLogs } from './old-logs.ts'
 import { hostsWithFittingFiles } from './older-pki.ts'
 import type { RestoreOptions } from './options.ts'
 import { proveWrites } from './prove-writes.ts'
@@ -60,6 +61,10 @@ export async function swapAndStart(
 
   // Stop all members, and rename their data. From here on, there is no way back.
   const afterShutdown = await giveUpOldCluster(situation, record).catch(warnAndRethrow)
+
+  // Members that had no leader may have their last writes only in their logs. `recover` has applied these already.
+  if (record.operation.name !== recoverName && !hasQuorum(session.cluster, situation.observed))
+    await applyOldLogs(session, recorded.oldUsers?.databases ?? []).catch(warnAndRethrow)
 
   // Record which of the clients' locks were still held at the end, as all members need the same data.
   await awaitVault(session, recorded).catch(warnAndRethrow)

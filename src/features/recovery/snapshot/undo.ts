@@ -2,7 +2,7 @@ import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { storedRevision } from '#etcd/snapshot/locks.ts'
 import type { RestoredBy } from '#features/backups/api.ts'
-import { findFile, readPages, type HostFile } from '#observe/data/host-file.ts'
+import { findAppliedCopy, findFile, readPages, type HostFile } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Session } from '#session/session.ts'
 import { onThisController, type Copy } from '../on-hosts/keep-copy.ts'
@@ -74,7 +74,7 @@ export function chooseUndo(copy: Copy, { snapshot = 0, databases }: Revisions): 
 }
 
 async function readRevisions(session: Session, { of, others = [], snapshot }: Copy): Promise<Revisions> {
-  const unlessAborted = (reading: Promise<number | undefined>): Promise<number | undefined> =>
+  const unlessAborted = <T>(reading: Promise<T>): Promise<T | undefined> =>
     unlessFailing(session, reading).catch((error: unknown) => {
       // Swallow an interruption: its advice is to repeat the command, which would restore again.
       if (!session.signal.aborted) throw error
@@ -84,8 +84,13 @@ async function readRevisions(session: Session, { of, others = [], snapshot }: Co
     file,
     revision: await unlessAborted(readRenamedRevision(session, file)),
   }))
+  // If a member's last writes were only in its log, a copy of its database has them.
+  const copies = [of, ...others].map(async (database) => {
+    const file = await unlessAborted(findAppliedCopy(session, database))
+    return file && { file, revision: await unlessAborted(readPages(session, file, storedRevision)) }
+  })
   return {
-    databases: await Promise.all(databases),
+    databases: (await Promise.all([...databases, ...copies])).filter((each) => each !== undefined),
     snapshot:
       snapshot === undefined ? undefined : await unlessAborted(readPages(session, { file: snapshot }, storedRevision)),
   }

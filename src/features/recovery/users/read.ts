@@ -4,7 +4,7 @@ import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
 import { clockToleranceMs } from '#features/past/api.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
-import { appliedCopyOf, findFile, readPages, type HostFile, type DatabaseLocation } from '#observe/data/host-file.ts'
+import { findAppliedCopy, findFile, readPages, type HostFile, type DatabaseLocation } from '#observe/data/host-file.ts'
 import { unlessFailing } from '#observe/data/read-pages.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
@@ -48,10 +48,9 @@ export async function newestUsers(session: Session, databases: readonly HostFile
   const all = databases
     .filter(({ host }) => session.connections.has(host))
     .map(async (database) => {
-      const file = await findFile(session, database)
-      // After a crash, the last changes may be only in the log, which `recover` has applied to a copy.
-      const copy = file && (await findFile(session, { host: file.host, path: appliedCopyOf(file.path) }))
-      const [users, withLog] = await Promise.all([file, copy].map(async (each) => each && readUsersIn(session, each)))
+      // After a crash, the last changes may be only in the log, which was applied to a copy.
+      const files = await Promise.all([findFile(session, database), findAppliedCopy(session, database)])
+      const [users, withLog] = await Promise.all(files.map(async (file) => file && readUsersIn(session, file)))
       return withLog !== undefined && withLog.revision >= (users?.revision ?? 0) ? withLog : users
     })
   // A host that fails is ignored if another one answers. Otherwise the second `await` throws its error.

@@ -10,7 +10,7 @@ import type { Situation } from '#features/recovery/restore/situation.ts'
 import type { RestoreDecision } from '#features/recovery/snapshot/decide.ts'
 import { keepPresent, savePresent } from '#features/recovery/snapshot/present-data.ts'
 import { finishWithUndo } from '#features/recovery/snapshot/undo.ts'
-import { findFile, readPages } from '#observe/data/host-file.ts'
+import { findAppliedCopy, findFile, readPages } from '#observe/data/host-file.ts'
 import { takeSnapshot } from '#snapshots/take.ts'
 import { downloadFile } from '#transfer/download.ts'
 import { cluster, reading } from '../../../observe/samples.ts'
@@ -30,7 +30,7 @@ const database = { host: 'node1', path: '/var/lib/etcd/member/snap/db', sizeByte
 const renamed = '/var/lib/etcd/member.2027-01-01T000000Z/snap/db'
 
 /** Restores over a cluster that writes after its snapshot. Returns the last note, and the content of its file. */
-async function undoAfterRestore(inodeAt: string): Promise<{ note: string; content: string }> {
+async function undoAfterRestore(inodeAt: string, withLog?: typeof database): Promise<{ note: string; content: string }> {
   // Time passes only while the snapshot is saved.
   vi.useFakeTimers({ toFake: ['Date'] })
   vi.mocked(takeSnapshot).mockImplementation(async (_, file) => {
@@ -39,7 +39,8 @@ async function undoAfterRestore(inodeAt: string): Promise<{ note: string; conten
     return { file } as Awaited<ReturnType<typeof takeSnapshot>>
   })
   vi.mocked(findFile).mockResolvedValue({ ...database, path: inodeAt })
-  vi.mocked(readPages).mockImplementation(async (_, data) => ('host' in data ? 7 : 5))
+  vi.mocked(findAppliedCopy).mockResolvedValue(withLog)
+  vi.mocked(readPages).mockImplementation(async (_, data) => (data === withLog ? 9 : 'host' in data ? 7 : 5))
 
   const folder = mkdtempSync(join(tmpdir(), 'snapshots-'))
   const messages: string[] = []
@@ -64,6 +65,13 @@ test('the snapshot remains the undo if the download of the later writes fails', 
   expect(undo).toEqual({ note: expect.stringContaining('may lack'), content: 'snapshot' })
   expect(downloadFile).toHaveBeenCalledOnce()
   expect(undo.note).not.toContain(vi.mocked(downloadFile).mock.lastCall?.[3])
+})
+
+test('the undo has the writes that were only in the log of a member', async () => {
+  vi.mocked(downloadFile).mockRejectedValue(new DeployError({ message: 'the connection was lost' }))
+  const withLog = { ...database, path: renamed.replace(/db$/, 'tmp-with-log.db'), inode: '8' }
+  await undoAfterRestore(renamed, withLog)
+  expect(findFile).toHaveBeenLastCalledWith(expect.anything(), withLog)
 })
 
 test('the database of the new cluster is no undo, even if it has got the inode of the old one', async () => {
