@@ -77,7 +77,14 @@ test('a protection that the inventory turns off stays visible, with exit code 0'
 })
 
 test('status and maintain both exit with 4 for a database near its quota', async () => {
-  await putMegabytes(26, 'large')
+  // Values of 1 MB make the file grow in steps of 3 MB, and one of these can pass the quota. So the last values are small.
+  await putMegabytes(18, 'large')
+  await hostOutput(
+    'node1',
+    `until [ "$(etcdctl endpoint status -w fields | sed -n 's/"DBSizeInUse" : //p' | head -n 1)" -gt ${27 * 2 ** 20} ]; do
+       head -c 250000 /dev/zero | tr '\\0' x | etcdctl --command-timeout=30s put small || exit
+     done`,
+  )
   await expect.poll(async () => (await status()).exitCode, { timeout: 30_000 }).toBe(4)
   expect(JSON.stringify((await status()).warnings)).toContain('80 %')
   expect((await site.run('maintain')).code).toBe(4)
