@@ -15,7 +15,7 @@ const found = ['disown', 'adopt 10.0.0.1 --cluster prod --ssh-user root']
 export const obeying: Record<string, Trial[]> = {
   up: [{ ...cluster({ tls: 'off' }, 'tune'), call: 'up' }],
   restart: [{ ...plain, call: 'restart' }],
-  run: [{ ...plain, call: `run ${import.meta.dirname}/playbook.ts` }],
+  run: [{ ...plain, call: 'run playbook.ts' }],
   upgrade: [{ ...plain, call: scenarios['upgrade']?.commands[0] ?? '' }],
   'exec --rolling': [{ ...plain, call: 'exec --rolling -- true' }],
   'space --reclaim': [{ ...cluster({ tls: 'off' }, 'fill 10%'), call: 'space --reclaim' }],

@@ -38,7 +38,10 @@ export async function runTrials(): Promise<Record<string, Outcomes>> {
   for (const table of [obeying, stopping, removing, ending]) {
     for (const { call, ...shape } of Object.values(table).flat()) {
       const { before } = await setUp({ ...shape, commands: [], faults: [] })
-      const args = withOptions(call, '--yes', '--json')
+      // A call is split at its spaces, so it cannot contain the path of this clone.
+      const args = withOptions(call, '--yes', '--json').map((word) =>
+        word === 'playbook.ts' ? `${import.meta.dirname}/${word}` : word,
+      )
       // The other commands have no such option.
       const consenting = table === obeying || table === stopping ? withFlag(args, '--allow-downtime') : args
       outcomes[call] = {
