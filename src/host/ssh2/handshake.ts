@@ -27,6 +27,7 @@ export async function handshake(
   const client = new ssh2.Client()
   const { promise, resolve, reject } = Promise.withResolvers<SshClient | 'dropped'>()
   let hasExchangedKeys = false
+  let trustedKey: Buffer | undefined
   let hungUp = false
   let firstLine = ''
   let banner = ''
@@ -70,8 +71,13 @@ export async function handshake(
     // ssh2 prefers Curve25519 for the key exchange, also if OpenSSL lacks it.
     algorithms: { serverHostKey: check.algorithms, ...(!hasCurve('x25519') && { kex: withoutCurve25519 }) },
     hostVerifier: (key: Buffer, verify: (trusted: boolean) => void) => {
+      // sshd may renew the keys at any time. If the answer then comes late, ssh2 garbles the packets that it sends meanwhile.
+      if (trustedKey?.equals(key) === true) return verify(true)
       check.verify(key).then(
-        () => verify(true),
+        () => {
+          trustedKey = Buffer.from(key)
+          verify(true)
+        },
         (error: unknown) => {
           reject(error)
           verify(false)

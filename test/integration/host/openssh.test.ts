@@ -59,6 +59,14 @@ describe.runIf(hasSshd).each(['ssh2', 'openssh'] as const)('a real sshd, with tr
     expect((await run(await logIn(target), 'echo "$((6 * 7))"')).blocks).toEqual([{ code: 0, stdout: '42\n' }])
   })
 
+  if (byLibrary)
+    it('keeps the connection if sshd renews the keys during a transfer', async () => {
+      const { target } = await loopbackSshd('RekeyLimit 64K')
+      const host = await logIn(target)
+      const outputs = await Promise.all([1, 2, 3].map(() => run(host, 'seq 600000', { timeoutMs: 120_000 })))
+      expect(outputs.map(({ blocks }) => blocks[0]?.stdout.slice(-7))).toEqual(['600000\n', '600000\n', '600000\n'])
+    })
+
   describe('with an agent', () => {
     it('the configured key is tried first, even if the agent has ten keys', async () => {
       const { target, folder } = await loopbackSshd('MaxAuthTries 2')
