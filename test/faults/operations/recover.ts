@@ -17,8 +17,9 @@ import type { Operation } from '../operation.ts'
 import { takeLock } from './lock.ts'
 
 const lost: NodeName[] = ['node2', 'node3']
+/** The certificates are among them, as the `pki/` of the old cluster does not know those that `recover` issues. */
 const ofOldCluster =
-  '/etc/etcd/etcd.env /etc/etcd-backup/settings /usr/local/bin/etcdctl /var/lib/etcd-deploy/etcd/formed.json'
+  '/etc/etcd /etc/etcd-admin /etc/etcd-backup/settings /usr/local/bin/etcdctl /var/lib/etcd-deploy/etcd/formed.json'
 
 export const recoverOperations: readonly Operation[] = [
   {
