@@ -175,4 +175,15 @@ describe.skipIf(release === undefined)('the script of the journal, with a real e
     expect(await host.run()).toMatchObject({ code: 1, stderr: expect.stringMatching(/^journal failed: 2 MiB free/) })
     expect(host.segments()).toEqual(before)
   })
+
+  test('an idle cluster copies its segment once after each backup, which shows that no write followed', async () => {
+    const idle = await localHost(etcd, 'idle')
+    const copiesAfterRuns = async (): Promise<string[]> => {
+      for (const _ of [1, 2]) await idle.run()
+      return copies().flatMap((name) => /open-(.)-idle/.exec(name)?.[1] ?? [])
+    }
+    expect(await copiesAfterRuns()).toEqual(['a'])
+    await idle.backUp()
+    expect(await copiesAfterRuns()).toEqual(['a', 'b'])
+  })
 })

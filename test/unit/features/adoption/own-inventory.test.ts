@@ -69,6 +69,7 @@ test.each<Record<string, unknown>>([
   },
   { backup: { every: '1d' } },
   { backup: { every: '6h' } },
+  { backup: { every: '6h', copyWith: ['restic', 'backup', '{directory}'] } },
   { backup: false },
   {
     backup: {
