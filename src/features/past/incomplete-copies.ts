@@ -1,4 +1,5 @@
 import { refusedError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 import { timeText, type Moment } from '#etcd/moment.ts'
 import { reachFrom, type Journal } from '#features/journal/api.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -47,7 +48,7 @@ export async function confirmIncompleteCopies(
   if (!asks) return
   const data = pointText(point, new Date())
   const next = [
-    'fetch all copies, as docs/copies.md shows, and name the directory that has all of them',
+    `fetch all copies, as ${manual('docs/copies.md')} shows, and name the directory that has all of them`,
     `or add --yes to use ${data}`,
   ]
   const refusal = refusedError({ code, message, answered: shown.join('\n'), next })

@@ -33,6 +33,7 @@ const revisions = [
   '03656e224518eb3a',
   '79610a3ba0c691e2',
   '893bd5de0abf915f',
+  '0e120c8aa853f608',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

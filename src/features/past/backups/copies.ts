@@ -2,6 +2,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, join, sep } from 'node:path'
 
 import { DeployError, usageError } from '#base/errors.ts'
+import { manual } from '#base/manual.ts'
 
 /**
  * A local directory with copies of backups: those that the user's `copyWith` command has made, or a copy of a host's
@@ -40,9 +41,15 @@ export function refuseUnusableCopies(directory: string): void {
   const message = `${directory} has no backup, which is a file TIME-NODE.db`
   if (has(/Z-[^/]+\.db\.\w+$/)) throw usageError(message, 'decrypt or unpack the copies, so that they end with .db')
   if (has(/\/snapshots\/[0-9a-f]{64}$/))
-    throw usageError(message, 'it is a repository of restic: fetch the copies from it, as docs/copies.md shows')
+    throw usageError(
+      message,
+      `it is a repository of restic: fetch the copies from it, as ${manual('docs/copies.md')} shows`,
+    )
   if (has(/(\.journal\.gz|Z-[^/]+\.(info|state\.age))$/))
-    throw usageError(message, 'it has only a part of the copies: fetch all of them, as docs/copies.md shows')
+    throw usageError(
+      message,
+      `it has only a part of the copies: fetch all of them, as ${manual('docs/copies.md')} shows`,
+    )
 }
 
 /** Limits the search in a directory of copies. This is enough for years of backups. */
