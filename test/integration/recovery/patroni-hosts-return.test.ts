@@ -8,7 +8,7 @@ import { members, readSettingsFor } from '../clients/programs.ts'
 import { bootHost } from '../support/boot-host.ts'
 import { untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
-import { installPair, instances, pairDelivery, pairHosts, primaries, startPair } from '../support/postgres-pair.ts'
+import { installPair, instances, pairDelivery, pairHosts, primaries, sql, startPair } from '../support/postgres-pair.ts'
 import { expectDone } from '../support/run-events.ts'
 import { lost, recover } from './lost-quorum.ts'
 import { expectRefuses, removeCheck } from './refusals.ts'
@@ -37,18 +37,23 @@ test.runIf(debianMissing() === undefined)(
     await hostOutput(instances.db2, 'systemctl stop patroni')
     await expectDone(site.run(recover, { timeoutMs: 300_000 }))
     await hostOutput(instances.db2, 'systemctl start patroni')
-    await expect.poll(primaries, patience).toEqual(['db2'])
+    await expect.poll(() => sql('db2', 'select pg_is_in_recovery()'), patience).toBe('f')
 
     await Promise.all(deadSite.map(bootHost))
-    await hostOutput(instances.db1, 'systemctl start patroni')
     await Promise.all(lost.map(expectRefuses))
     // Longer than the TTL of the leader key.
     for (const until = Date.now() + 35_000; Date.now() < until; await sleep(1000))
-      expect(await primaries()).toEqual(['db2'])
+      expect(await primariesWithBothStarted()).toEqual(['db2'])
 
     // It is the check that prevents the second primary.
     await Promise.all(lost.map(removeCheck))
     for (const host of lost) await hostOutput(host, 'systemctl restart --no-block etcd')
-    await expect.poll(primaries, patience).toEqual(['db1', 'db2'])
+    await expect.poll(primariesWithBothStarted, patience).toEqual(['db1', 'db2'])
   },
 )
+
+/** Patroni exits if no etcd answers at its start, and systemd soon gives up on it. */
+async function primariesWithBothStarted(): Promise<string[]> {
+  await hostOutput(instances.db1, 'systemctl reset-failed; systemctl start patroni')
+  return primaries()
+}

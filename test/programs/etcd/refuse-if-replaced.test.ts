@@ -1,8 +1,9 @@
 import { once } from 'node:events'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer, type AddressInfo, type Server } from 'node:net'
+import { connect, createServer, type AddressInfo, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream'
 import { createServer as createTlsServer } from 'node:tls'
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -11,6 +12,7 @@ import { replacedCheckScript, replacedMessage } from '#deployed/service/replaced
 import { bundleOf } from '#pki/certificate.ts'
 import { makeLeaf } from '#pki/leaf.ts'
 import { proofCertificates, replacementProof } from '#pki/replacement-proof.ts'
+import { sansOf } from '#pki/sans.ts'
 import { mustRun, run } from '../../lab/process.ts'
 import { cachedReleases } from '../../lab/releases/prepare.ts'
 import { leafRequest, sampleCa } from '../../unit/pki/samples.ts'
@@ -49,7 +51,25 @@ describe.runIf(process.platform === 'linux').for(cachedReleases())('with etcdctl
     const peers = [await peerShowing([]), await peerShowing(['newer', 'old', 'older'], key), await closedPort()]
     const { code, stderr } = await newHost()(peers)
     expect(code).toBe(78)
-    expect(stderr).toContain(`${replacedMessage}, as peer1 `)
+    expect(stderr).toContain(replacedMessage)
+  })
+
+  test('it waits for a slow peer, whose certificate has another address than those of the others', async () => {
+    const slow = new URL(await peerShowing(['old'], 'ecdsa-p256', '127.0.0.2'))
+    const relay = createServer({ pauseOnConnect: true }, (socket) => {
+      setTimeout(() => pipeline(socket, connect(Number(slow.port), slow.hostname), socket, () => {}), 300)
+    })
+    expect(await newHost()([await peerShowing([]), await listen(relay, '127.0.0.2')])).toMatchObject({ code: 78 })
+  })
+
+  test('it ends as soon as each peer has answered, before etcdctl tries again', async () => {
+    let connections = 0
+    const closing = createServer((socket) => {
+      connections++
+      socket.destroy()
+    })
+    expect(await newHost()([await listen(closing), await peerShowing([]), await closedPort()])).toEqual(starts)
+    expect(connections).toBe(1)
   })
 
   test('a refusal lasts without the peer, until the host has another token', async () => {
@@ -74,17 +94,21 @@ describe.runIf(process.platform === 'linux').for(cachedReleases())('with etcdctl
 })
 
 /** A peer port with the proofs of the clusters that had these tokens. It admits no client. */
-async function peerShowing(tokens: readonly string[], key: 'ecdsa-p256' | 'rsa-2048' = 'ecdsa-p256'): Promise<string> {
+async function peerShowing(
+  tokens: readonly string[],
+  key: 'ecdsa-p256' | 'rsa-2048' = 'ecdsa-p256',
+  address = '127.0.0.1',
+): Promise<string> {
   const ca = await sampleCa(1, { key })
-  const leaf = await makeLeaf(ca, leafRequest({ kind: 'peer' }))
+  const leaf = await makeLeaf(ca, leafRequest({ kind: 'peer', ...sansOf([address]) }))
   const cert = bundleOf([leaf.certificate, ...proofCertificates(ca.certificate, tokens.map(replacementProof))])
-  return listen(createTlsServer({ cert, key: leaf.key.reveal(), requestCert: true }))
+  return listen(createTlsServer({ cert, key: leaf.key.reveal(), requestCert: true }), address)
 }
 
-async function listen(server: Server): Promise<string> {
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+async function listen(server: Server, address = '127.0.0.1'): Promise<string> {
+  await once(server.listen(0, address), 'listening')
   onTestFinished(() => void server.close())
-  return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return `https://${address}:${(server.address() as AddressInfo).port}`
 }
 
 async function closedPort(): Promise<string> {

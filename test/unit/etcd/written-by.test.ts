@@ -34,6 +34,7 @@ const revisions = [
   '79610a3ba0c691e2',
   '893bd5de0abf915f',
   '0e120c8aa853f608',
+  'fa0436681d8411c7',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

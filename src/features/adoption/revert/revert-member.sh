@@ -14,7 +14,7 @@ if [ -e "$adopted/returning" ]; then forget_stopped_units; else record_active_un
 . ../../../steps/scripts/hand-over.sh
 return_to_previous "$deadline" || { echo '#@ not-returned'; exit 1; }
 differences=$(await_active_units)
-rm -f "/etc/systemd/system/$unit" "$state/formed.json" "$state/ready/was-ready" "$state/adopting"
+rm -f "/etc/systemd/system/$unit" "$state/formed.json" "$state/ready/was-ready" "$state/refuse-if-replaced.sh" "$state/adopting"
 rm -rf "$adopted"
 systemctl daemon-reload
 [ -z "$differences" ] || { printf '%s\n' "$differences" | sed 's/^/#@ differs /'; exit 1; }

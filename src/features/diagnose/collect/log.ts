@@ -1,6 +1,6 @@
 import { shellFile } from '#base/shell-file.ts'
 import { findLog } from '#features/exec/api.ts'
-import { possibleAsker } from '#observe/network/start-questions.ts'
+import { maxQuestionsPerSecond, possibleAsker } from '#observe/network/start-questions.ts'
 import { eventSchema, type Gap, type HostRecord, type LogEvent } from '../recording.ts'
 import { eventsInLine, rareMessages } from './log-lines.ts'
 import { withoutNames } from './prefix.ts'
@@ -55,7 +55,7 @@ export class LogReader {
   readonly #seenRare = new Set<string>()
   /** The lines to which the journal gives the priority of a warning. */
   readonly #warnings = new Set<string>()
-  /** The events that may be the question of a starting member. One that is not repeated within its second is one. */
+  /** The events that may be the question of a starting member. Those that are rare within their second are dropped. */
   readonly #possibleQuestions = new Set<LogEvent>()
   #section: Section = 'log'
   /** The time of the oldest line in the section `log`. */
@@ -92,7 +92,9 @@ export class LogReader {
     if (this.#isPartial('rare', maxLines.sampled)) gaps.push('log-searched-partly')
     if (this.#isPartial('system', maxLines.system)) gaps.push('system-log')
     const events = publishable(
-      [...this.#events.values()].filter((event) => event.count > 1 || !this.#possibleQuestions.has(event)),
+      [...this.#events.values()].filter(
+        (event) => event.count > maxQuestionsPerSecond || !this.#possibleQuestions.has(event),
+      ),
     )
     return { events, gaps, logLines: log + slices + rare, completeFromMs, hasVolatileJournal: this.#hasVolatileJournal }
   }

@@ -49,8 +49,8 @@ test('a rejected client is not the cause of a failed start', () => {
 })
 
 test.each([
-  ['the questions of starting peers', ['01.1 2', '01.2 3', '06.4 2'], 'peers-unreachable'],
-  ['a peer that keeps distrusting the member', ['01.1 2', '01.2 2'], 'certificate-mismatch'],
+  ['the questions of starting peers', ['01.1 2', '01.2 3', '01.9 2', '06.4 2'], 'peers-unreachable'],
+  ['a peer that keeps distrusting the member', ['01.1 2', '01.2 2', '01.3 2'], 'certificate-mismatch'],
 ])('judges failed handshakes that are %s', (_, attempts, code) => {
   const lines = attempts.map((attempt) => {
     const [second, peer] = attempt.split(' ')
@@ -61,6 +61,6 @@ test.each([
 })
 
 test('explains a member that refuses to start', () => {
-  const log = `${starting}${replacedMessage}, as node2 has proved\netcd.service: Failed with result 'exit-code'.`
+  const log = `${starting}${replacedMessage}\netcd.service: Failed with result 'exit-code'.`
   expect(diagnoseFailedStart(log, { name: 'node1', canBeReplaced: false })?.code).toBe('cluster-replaced')
 })
