@@ -67,11 +67,13 @@ export interface ReachedHost {
   mounts: string[]
   /** Mount points of file systems on which nothing can be written, or no program can run. */
   restricted?: ReadonlyMap<string, 'ro' | 'noexec'>
-  /** Standard directories that are symbolic links, with their targets. A link comes before the links below it. */
+  /** The real paths of standard and data directories that a symbolic link leads to. Parents come first. */
   links?: ReadonlyMap<string, string>
   /** The directories in which sudo looks for commands, if they are known. */
   sudoPath?: readonly string[] | undefined
   fstab: string[]
+  /** The installed mount and automount units that may be for a path in `member`. */
+  mountUnits?: readonly string[]
   listening: ObservedSocket[]
   /** Other processes that are called etcd or use our data directory. Read only while our service has no process. */
   others: OtherEtcd[]

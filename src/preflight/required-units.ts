@@ -3,6 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { requiredUnits } from '#deployed/service/required-units.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { mountPointOf } from '#observe/disk/mount-options.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 
 /** A member keeps running without a unit that it requires, so the mistake would only show at its next start. */
@@ -29,12 +30,4 @@ export function requiredUnitProblems(cluster: Cluster, observed: ObservedState):
       })
     }),
   )
-}
-
-/** `srv-etcd\x2ddata.mount` → `/srv/etcd-data`. */
-function mountPointOf(unit: string): string | undefined {
-  return /^(.+)\.(?:auto)?mount$/
-    .exec(`-${unit}`)?.[1]
-    ?.replaceAll('-', '/')
-    .replaceAll(/\\x([\da-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }

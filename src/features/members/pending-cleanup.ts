@@ -13,6 +13,7 @@ import { memberList } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { checkRenamableData } from '#preflight/data/renamable.ts'
 import {
   manualCleanupAdvice,
   cleanupAdvice,
@@ -24,7 +25,6 @@ import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { memberOperationArgs } from './arguments.ts'
-import { checkRenamableData } from './read-only-data.ts'
 import { isCleanedUp, isReused } from './removed-host.ts'
 import { isSameSshTarget } from './suspended.ts'
 

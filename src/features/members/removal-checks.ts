@@ -19,16 +19,17 @@ export function removing(leaves: RemovedMember): ClusterChange {
 
 /**
  * The reasons not to remove the member now. They are checked before every change, as the health of the other members
- * may change. Problems on the member's own host are only warnings.
+ * may change. Problems on the member's own host are only warnings, as a member with a failed disk must be able to leave.
+ * A mount in its data is refused, because the user can remove it, and it would leave the host with its keys.
  */
 export function leavingProblems(cluster: Cluster, removed: RemovedMember, observed: ObservedState): Problem[] {
   const { id, name, node } = removed
   const nodes = [...withoutNode(cluster, name).nodes, ...(node === undefined ? [] : [node])]
   const hostState = reached(observed, name)
+  const hostProblems =
+    hostState === undefined ? [] : removedHostProblems(clusterOn(cluster, node ?? name), name, hostState, observed, id)
   return [
     ...checkQuorumToRemove({ ...cluster, nodes }, removed, observed),
-    ...(hostState === undefined
-      ? []
-      : asWarnings(removedHostProblems(clusterOn(cluster, node ?? name), name, hostState, observed, id))),
+    ...hostProblems.flatMap((problem) => (problem.error.code === 'mount-in-data' ? problem : asWarnings([problem]))),
   ]
 }

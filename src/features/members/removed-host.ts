@@ -11,9 +11,9 @@ import { otherOwnerOf } from '#observe/foreign/ownership.ts'
 import { memberList, memberNameOn } from '#observe/members.ts'
 import { reached, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
-import { checkRenamableData } from './read-only-data.ts'
+import { checkRenamableData } from '#preflight/data/renamable.ts'
 
-/** Returns the reasons to leave the host of a removed member as it is. */
+/** Returns the reasons to leave the host of a removed member as it is, without a cleanup. */
 export function removedHostProblems(
   cluster: Cluster,
   name: NodeName,

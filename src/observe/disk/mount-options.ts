@@ -11,8 +11,16 @@ export function restrictionOf(
   return hostState.restricted?.get(mount)
 }
 
-/** Follows the links that distributions have in place of standard directories. */
+/** Follows the links that distributions have in place of standard directories, and those above the data. */
 export function realPath(path: string, { links }: Pick<ReachedHost, 'links'>): string {
   const [link = '', target = ''] = [...(links ?? [])].findLast(([each]) => `${path}/`.startsWith(`${each}/`)) ?? []
   return target + path.slice(link.length)
+}
+
+/** `srv-etcd\x2ddata.mount` → `/srv/etcd-data`. */
+export function mountPointOf(unit: string): string | undefined {
+  return /^(.+)\.(?:auto)?mount$/
+    .exec(`-${unit}`)?.[1]
+    ?.replaceAll('-', '/')
+    .replaceAll(/\\x([\da-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }

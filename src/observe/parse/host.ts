@@ -104,6 +104,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
         .at(-1)
         ?.match(/(\/[^/:"\s,]+)+/g) ?? undefined,
     fstab: lines('fstab'),
+    mountUnits: [...new Set(lines('mount-units'))],
     listening: listening.map(({ address, port }) => ({ address, port })),
     // The etcd processes outside our service.
     others: readOthers(lines('others'), listening).filter((other) => !isOurs(other)),

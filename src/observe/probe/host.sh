@@ -175,7 +175,14 @@ section links
 for path in /bin /mnt /opt /opt/bin /sbin /srv /usr/local /usr/local/bin /usr/local/sbin /usr/sbin; do
   if [ -L "$path" ] && cd -P "$path" 2>/dev/null; then echo "$path $PWD"; fi
 done
+# The kernel lists a mount under its real path.
+for path in "$data" $wal; do
+  if cd -P "$path" 2>/dev/null && [ "$PWD" != "$path" ]; then echo "$path $PWD"; fi
+done
 cd /
+section mount-units
+# The name of such a unit is its path. A masked one is no regular file.
+for file in /etc/systemd/system/*-member*mount /etc/systemd/system/*/*-member*mount; do [ ! -f "$file" ] || printf '%s\n' "${file##*/}"; done
 section fstab
 [ ! -r /etc/fstab ] || while read -r device path _ || [ "$device" ]; do
   case "$device $path" in [!#]*' /'*) printf '%s\n' "$path" ;; esac

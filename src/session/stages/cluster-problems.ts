@@ -6,6 +6,7 @@ import { reachedHosts, withHost, type ObservedState } from '#observe/state.ts'
 import type { RemovedHost } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkCopiedData } from '#preflight/data/copied.ts'
+import { checkWritableData } from '#preflight/data/renamable.ts'
 import { preflight } from '#preflight/hosts.ts'
 import { formerMemberWarnings, returnedNodes } from '#preflight/members/former-members.ts'
 import { leftOutMembers } from '#preflight/members/left-out.ts'
@@ -61,6 +62,10 @@ export function clusterProblems(
         leaves: change.leaves?.name,
       }),
     ),
+    // A restore renames the old data on all hosts, and puts new data in its place.
+    ...(change.restores === undefined
+      ? []
+      : cluster.nodes.flatMap(({ name }) => checkWritableData(cluster, name, observed))),
     ...(change.check?.(change, observedWithLeaver) ?? []),
     ...(checks.has('whole cluster')
       ? pendingCleanupProblems(cluster, { left: pendingCleanups, formed: store?.records.formed }, observed)

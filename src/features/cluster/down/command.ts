@@ -23,6 +23,7 @@ import type { PkiStore } from '#pki/store.ts'
 import { refuseUnwritablePki } from '#pki/writable.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { checkRenamableData } from '#preflight/data/renamable.ts'
 import { formerCluster, formerMemberWarning } from '#preflight/members/former-members.ts'
 import { manualCleanupAdvice, cleanupRisk, pendingCleanups } from '#preflight/members/pending-cleanup.ts'
 import {
@@ -75,6 +76,10 @@ export function down(options: DownOptions): Promise<ExitCode> {
     // that.
     refuse(session, foreign.length > 0 || purge ? foreign : checkDeletedData(cluster, before), 'nothing was changed')
     refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
+    const unmovable = reachedHosts(before).flatMap(([host, hostState]) =>
+      checkRenamableData(cluster, host, hostState, { purge }),
+    )
+    refuse(session, unmovable, 'nothing was changed')
     await confirmUnlisted(session, before, without)
     warnOfV2Keys(session, before)
     const backupsToPurge = purge ? await preparePurge(session, before) : undefined
@@ -91,7 +96,7 @@ export function down(options: DownOptions): Promise<ExitCode> {
     const keepsBinaries = !purge && (await lacksBinaries(session, before))
     const { default: playbook } = await import('../../../../playbooks/down.ts')
     const { stages } = playbook({ purge })
-    const provider = downProvider(cluster, { without, clusterId, keepsBinaries })
+    const provider = downProvider(cluster, { without, clusterId, purge, keepsBinaries })
     // `on` would limit the run to some nodes, but `down` always covers all of them.
     const { observed: after } = await applyStages(
       { ...session, on: undefined },

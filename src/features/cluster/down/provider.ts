@@ -4,6 +4,7 @@ import { mayBeLost } from '#observe/member-state.ts'
 import { hostProbe, etcdProbe } from '#observe/probe/host.ts'
 import { reachedHosts } from '#observe/state.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { checkRenamableData } from '#preflight/data/renamable.ts'
 import { unreachableProblems } from '#preflight/unreachable.ts'
 import { hostsProvider, type HostsProvider } from '#session/stages/hosts-provider.ts'
 
@@ -12,6 +13,8 @@ interface Removal {
   without?: ReadonlySet<string>
   /** The ID that etcd gave this cluster, if known. */
   clusterId?: string | undefined
+  /** The data is deleted instead of renamed. */
+  purge?: boolean
   /** The binaries of etcd stay on the hosts, for a later restore. */
   keepsBinaries?: boolean
   /** The secrets of features stay too, as the hosts may have the last copy. */
@@ -29,7 +32,7 @@ interface Removal {
  */
 export function downProvider(
   cluster: Cluster,
-  { without = new Set(), clusterId, ifLost = lostHostAdvice, ...filesToKeep }: Removal = {},
+  { without = new Set(), clusterId, purge = false, ifLost = lostHostAdvice, ...filesToKeep }: Removal = {},
 ): HostsProvider {
   return {
     ...hostsProvider(cluster, undefined),
@@ -59,7 +62,11 @@ export function downProvider(
       const foreign = reachedHosts(observed).flatMap(([host, hostState]) =>
         checkHostIsOurs(cluster, host, hostState, clusterId),
       )
-      return [...unreachable, ...foreign]
+      if (foreign.length > 0) return [...unreachable, ...foreign]
+      const unmovable = reachedHosts(observed).flatMap(([host, hostState]) =>
+        checkRenamableData(cluster, host, hostState, { purge }),
+      )
+      return [...unreachable, ...unmovable]
     },
     // `guard` is the quorum check before each change. A cluster that is being removed needs no quorum.
     guard: () => undefined,

@@ -6,28 +6,40 @@ import { hasMemberData } from '#observe/data/member-data.ts'
 import { restrictionOf } from '#observe/disk/mount-options.ts'
 import { memberOfNode } from '#observe/members.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { checkMountsInData } from './mounts.ts'
 
 /**
- * Refuses a host whose data directory is read-only, before etcd removes the old member or adds one that cannot start.
+ * The conditions for renaming or deleting the data on a host. A command checks them before its first change, because
+ * the rename itself comes when the members have stopped.
  */
-export function checkWritableData(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const hostState = reached(observed, name)
-  const isMember = memberOfNode(cluster, name, observed) !== undefined
-  const elsewhere = `or use another host: ${suggest`member replace ${name} --with ADDRESS`}`
-  return (hostState === undefined ? [] : readOnlyDirectories(clusterOn(cluster, name), hostState)).flatMap(
-    (directory) => readOnly(name, directory, 'a new member cannot keep its data there', isMember ? [elsewhere] : []),
-  )
+export function checkRenamableData(
+  cluster: Cluster,
+  name: NodeName,
+  hostState: ReachedHost,
+  { purge = false } = {},
+): Problem[] {
+  const hostCluster = clusterOn(cluster, name)
+  if (!purge && !hasMemberData(hostCluster, hostState)) return []
+  return [
+    ...checkMountsInData(cluster, name, hostState, { purge }),
+    ...readOnlyDirectories(hostCluster, hostState).flatMap((directory) =>
+      readOnly(name, directory, `the data cannot be ${purge ? 'deleted' : 'renamed'}`),
+    ),
+  ]
 }
 
-/**
- * Refuses to clean up a host whose data is read-only. The removal itself goes on, as a member with a failed disk must
- * be able to leave.
- */
-export function checkRenamableData(cluster: Cluster, name: NodeName, hostState: ReachedHost): Problem[] {
-  const hostCluster = clusterOn(cluster, name)
-  return (hasMemberData(hostCluster, hostState) ? readOnlyDirectories(hostCluster, hostState) : []).flatMap(
-    (directory) => readOnly(name, directory, 'the data cannot be renamed, and the host is not cleaned up'),
-  )
+/** The same conditions for a host that gets a new or restored member. They also apply if it has no old data. */
+export function checkWritableData(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
+  const hostState = reached(observed, name)
+  if (hostState === undefined) return []
+  const isMember = memberOfNode(cluster, name, observed) !== undefined
+  const elsewhere = `or use another host: ${suggest`member replace ${name} --with ADDRESS`}`
+  return [
+    ...checkMountsInData(cluster, name, hostState),
+    ...readOnlyDirectories(clusterOn(cluster, name), hostState).flatMap((directory) =>
+      readOnly(name, directory, 'a new member cannot keep its data there', isMember ? [elsewhere] : []),
+    ),
+  ]
 }
 
 /** The existing data directories that are mounted read-only. The preflight of every command checks the missing ones. */
