@@ -1,6 +1,7 @@
 import { DeployError, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { readBackups, type BackupJson } from '#features/past/api.ts'
+import { patienceS } from '#observe/disk/unless-hanging.ts'
 import { isHealthy, isLeader } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { BeforeChange } from '#session/operation/snapshot-before.ts'
@@ -37,7 +38,10 @@ export async function backUpBeforeChange(before: BeforeChange, observed: Observe
     .map(([name]) => name)
   let backup = await findFresh()
   if (backup === undefined && host !== undefined)
-    backup = await saveInTurn(session, [host, ...others], (each) => saveAndFind(session, each, findFresh))
+    backup = await saveInTurn(session, [host, ...others], (each) => {
+      const waitS = each === (others.at(-1) ?? host) ? patienceS.full : patienceS.brief
+      return saveAndFind(session, each, waitS, findFresh)
+    })
   if (backup === undefined) throw noBackup()
   session.emit({
     type: 'note',
@@ -66,10 +70,11 @@ export function isFresh(
 async function saveAndFind(
   session: Session,
   host: string,
+  waitS: number,
   find: () => Promise<BackupJson | undefined>,
 ): Promise<BackupJson | undefined> {
   try {
-    await saveOn(session, host)
+    await saveOn(session, host, { waitS })
   } catch (error) {
     if (session.signal.aborted || !(error instanceof DeployError)) throw error
     const saved = await find()

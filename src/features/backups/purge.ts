@@ -5,6 +5,7 @@ import { runScript } from '#engine/run-script.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { defaultBackupDirectory } from '#inventory/rules/backup.ts'
+import { readUnlessHanging } from '#observe/disk/unless-hanging.ts'
 import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { countText } from '#ui/units.ts'
@@ -50,7 +51,7 @@ export async function findDefaultBackups(session: Session, observed: ObservedSta
   const listings = await Promise.all(
     hosts.map(async ([host]) => {
       const script = { text: purge, args: [directory, cluster.name] }
-      return { host, ...(await runScript(hostOf(connections, host), script, options)) }
+      return { host, ...(await readUnlessHanging(hostOf(connections, host), directory, script, options)) }
     }),
   )
   const unread = listings.filter(({ code }) => code !== 0).map(({ host }) => host)

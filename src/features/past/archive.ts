@@ -4,6 +4,7 @@ import { text } from 'node:stream/consumers'
 import { DeployError } from '#base/errors.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { journalInFiles, openJournals, saveJournal, type Journal } from '#features/journal/api.ts'
+import { patienceS } from '#observe/disk/unless-hanging.ts'
 import type { Session } from '#session/session.ts'
 import type { BackupJson } from './backups/backup-model.ts'
 import { fetchedPath } from './backups/backup-name.ts'
@@ -43,7 +44,7 @@ export function archiveOnHosts(session: Session, backups: readonly BackupJson[])
     backups,
     journal: async (clusterId) => (await (journals ??= openJournals(session)))(clusterId),
     async saveJournal() {
-      await saveJournal(session)
+      await saveJournal(session, undefined, patienceS.brief)
       journals = undefined
     },
     async withFile(backup, work) {

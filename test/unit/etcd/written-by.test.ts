@@ -35,6 +35,7 @@ const revisions = [
   '893bd5de0abf915f',
   '0e120c8aa853f608',
   'fa0436681d8411c7',
+  'fa422256cbcd7f62',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

@@ -77,6 +77,9 @@ fill_directory() { # names of backups with the newest first
 link_as() { ln -- "$1" "$2" 2>/dev/null || cp -- "$1" "$2"; }
 
 run_copy() { # what it copies, for an error
+  # Tells a waiting command that a hanging program belongs to the copy. The shell cannot be marked, so a program touches each target first.
+  export ETCD_DEPLOY_COPYING="$1"
+  for target in $copy_paths; do stat -L -- "$target" >/dev/null 2>&1 || :; done
   check_targets
   # A pipe would stay open as long as a tunnel or an agent that the command has started.
   output=$(mktemp "$folder/.copy.XXXXXX") || fail "cannot prepare the copy of $1"
@@ -86,6 +89,7 @@ run_copy() { # what it copies, for an error
     until [ -d "$target/" ]; do target=${target%/*}; done
     [ ! -w "$target/" ] || sync_disk "$target/" || fail "copyWith could not copy $1: $target/ cannot be written to its disk"
   done
+  unset ETCD_DEPLOY_COPYING
 }
 
 # Sets `answer` to the end of the command's output, in one line. The log gets all of it in whole lines, also if systemd ends the job.

@@ -11,12 +11,15 @@ first_run() ( # timer, key, seconds to add
 )
 seconds_to_start_of() { echo $(($(seconds_of "$1" -p ActiveEnterTimestampMonotonic) - $(seconds_of -p UserspaceTimestampMonotonic))); }
 
+# systemd orders a timer after the stop of its service, which takes minutes if the job hangs.
+restart_timers() { systemctl restart --job-mode=ignore-dependencies "$@"; }
+
 # Restarts the timers with a schedule that begins now. It applies after the caller has reloaded systemd.
 count_from_now() { # timers
   # systemd begins OnActiveSec again at each daemon-reload (systemd/systemd#16186), so that only serves to read systemd's clock.
   for timer do first_run "$timer" OnActiveSec 0; done
   systemctl daemon-reload
-  systemctl restart "$@"
+  restart_timers "$@"
   since_boot=$(seconds_to_start_of "$1")
   for timer do first_run "$timer" OnStartupSec "$since_boot"; done
 }

@@ -1,17 +1,28 @@
 # Arguments: the timers, the directories to remove, those to remove if they are empty, then the files.
 
-timers=$1 folders=$2 if_empty=$3; shift 3
+# shellcheck disable=SC2086 # One unit or directory a word
+. ../../../observe/disk/unless-hanging.sh
+timers=$1 folders=$2 if_empty=$3 services=''; shift 3
 for timer in $timers; do
-  # This fails for a timer that an interrupted run has removed already.
-  answer=$(systemctl disable --now "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
-  # A job that has just begun would fail without its files, and stay listed as failed.
-  timeout 5 systemctl stop "${timer%.timer}.service" 2>/dev/null || :
-  systemctl reset-failed "${timer%.timer}.service" 2>/dev/null || :
+  # This fails for a timer that an interrupted run has removed already. The job mode keeps it from waiting for a service that does not stop.
+  answer=$(systemctl disable --now --job-mode=ignore-dependencies "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
   rm -rf -- "/run/systemd/system/$timer.d"
+  services="$services ${timer%.timer}.service"
 done
+# A job that has just begun would fail without its files, and stay listed as failed. One that hangs would block its unit for minutes.
+if [ "$services" ]; then
+  code=0; timeout 3 systemctl stop $services 2>/dev/null || code=$?
+  if [ "$code" = 124 ]; then
+    for service in $services; do
+      [ "$(systemctl show "$service" -p ActiveState)" = ActiveState=deactivating ] || continue
+      echo "stalled: $service hangs, and is killed"
+      systemctl kill -s KILL "$service" 2>/dev/null || :
+    done
+    timeout 2 systemctl stop $services 2>/dev/null || :
+  fi
+  systemctl reset-failed $services 2>/dev/null || :
+fi
 rm -f -- "$@"
-# shellcheck disable=SC2086
 [ -z "$folders" ] || rm -rf -- $folders
-# shellcheck disable=SC2086
-[ -z "$if_empty" ] || rmdir -- $if_empty 2>/dev/null || :
+[ -z "$if_empty" ] || unless_hanging 5 "${if_empty##* }" '' rmdir -- $if_empty 2>/dev/null || :
 systemctl daemon-reload

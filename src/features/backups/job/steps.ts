@@ -4,12 +4,12 @@ import { pathsOf } from '#deployed/feature-files.ts'
 import { differing, putFiles, type DesiredFile } from '#desired/file.ts'
 import type { DesiredState, EtcdChange, EtcdStep, HostsStep } from '#desired/state.ts'
 import type { Cluster } from '#inventory/model.ts'
-import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { databaseFile } from '#observe/data/stored-database.ts'
+import { patienceS, stallIn } from '#observe/disk/unless-hanging.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reachedHosts, withHost, type ObservedFile, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { isRestore } from '#preflight/typed-operation.ts'
 import { hostChange, without, type HostChange } from '#steps/host-change.ts'
+import { startJob } from '../start-job.ts'
 import { jobFiles } from './files.ts'
 import { foreignFiles } from './foreign-units.ts'
 import { enabledBy, jobLayoutOf } from './layout.ts'
@@ -23,8 +23,10 @@ export const backupTimers: EtcdStep = {
       timerChanges(desired, observed, host, hostState),
     )
     const all = [...changes, ...firstBackup(desired, observed, changes)]
-    if (desired.cluster.backup?.isDefault !== true) return all
-    // The user has not asked for these backups, so they must not fail the command. `status` reports what is missing.
+    // Backups that the user has not asked for must not fail the command, and none may keep a restore from its end.
+    // `status` reports what is missing.
+    const isRestoring = reachedHosts(observed).some(([, { operation }]) => isRestore(operation))
+    if (desired.cluster.backup?.isDefault !== true && !isRestoring) return all
     const next = `fix the cause, or set backup.directory or backup: false in the inventory; then run: ${suggest`up`}`
     return all.map((change) => ({ optional: { risk: 'this host may save no backups', next }, ...change }))
   },
@@ -60,7 +62,7 @@ function timerChanges(
     Object.keys(secrets).join(' '),
     newMemberUnit,
     layout.dir,
-    directory,
+    directory.slice(1),
     layout.secrets,
   ]
   return [
@@ -88,7 +90,7 @@ function firstBackup(
   changes: readonly EtcdChange[],
 ): EtcdChange[] {
   const hosts = reachedHosts(observed)
-  const { timer, service } = jobLayoutOf(cluster)
+  const { timer } = jobLayoutOf(cluster)
   const hasTimer = (hostState: ReachedHost): boolean =>
     hostState.files.has(timer) && !foreignFiles(cluster, hostState).includes(timer)
   if (
@@ -105,22 +107,19 @@ function firstBackup(
         changes.some((change) => change.host === name && change.what === installDescription),
     ) ?? []
   if (host === undefined) return []
-  // The script's last two arguments stay empty: the description of a restore, and the job's home directory.
-  const args = [unitOf(service), cluster.backup?.directory ?? '', databaseFile(clusterOn(cluster, host)), '', '']
   return [
     {
       host,
       what: 'save the first backup',
       why: 'the cluster has data, and no host has saved it so far',
       optional: { risk: 'the cluster may have no backup yet', next: `fix the cause, then run: ${suggest`backup now`}` },
-      script: { text: startJob, args },
+      script: startJob(cluster, host, patienceS.full),
+      stateOf: stallIn,
       timeoutMs: 24 * 3_600_000,
       predict: (before) => before,
     },
   ]
 }
-
-const startJob = shellFile(import.meta.url, '../start-job.sh')
 
 const link: ObservedFile = { type: 'link', mode: 0o777, owner: 'root', group: 'root', size: 0, modifiedS: 0 }
 
@@ -198,6 +197,7 @@ function timerRemoval(
       ],
     },
     timeoutMs: 60_000,
+    stateOf: stallIn,
     after: (updatedHost) => ({ files: without(updatedHost, surplus) }),
   }
 }

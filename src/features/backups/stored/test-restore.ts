@@ -117,11 +117,11 @@ export async function runTest(
   const { host } = target
   const binaries = await missingPrograms(session, host, folder)
   const binaryPaths = Object.fromEntries(binaries.map(({ path }) => [path.slice(folder.length + 1), path]))
-  const backupDirectory = 'path' in target ? { directory: cluster.backup?.directory ?? '' } : {}
+  const directory = 'path' in target ? (cluster.backup?.directory ?? '') : ''
   const settings = {
     ...binaryPaths,
     ...certificatePaths,
-    ...backupDirectory,
+    directory,
     ...(await readReferenceFacts(target)),
     ...program.settings,
   }
@@ -135,7 +135,8 @@ export async function runTest(
   const uploadedKiB = 'upload' in target && target.upload.kind === 'file' ? target.upload.size / 1024 : undefined
   // An upload needs free space for three times its size, and 256 MiB more.
   const neededKiB = uploadedKiB === undefined ? 0 : Math.ceil(3 * uploadedKiB) + 256 * 1024
-  const args = [folder, 'path' in target ? target.path : `${folder}/snapshot.db`, String(neededKiB)]
+  const file = 'path' in target ? target.path : `${folder}/snapshot.db`
+  const args = [folder, file, String(neededKiB), directory.slice(1), `${cluster.service.name}-backup`]
   // The script has its own limits, which grow with the file.
   return runScript(
     hostOf(connections, host),

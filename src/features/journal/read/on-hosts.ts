@@ -3,6 +3,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { readUnlessHanging } from '#observe/disk/unless-hanging.ts'
 import type { Session } from '#session/session.ts'
 import { cleanLine } from '#ui/text.ts'
 import { secondsText } from '#ui/units.ts'
@@ -74,14 +75,18 @@ export function notListedText(cause: string): string {
 export function readHostJournals(context: Context): Promise<HostJournal[]> {
   const { cluster, connections, signal } = context
   if (cluster.backup?.journalS === undefined) return Promise.resolve([])
-  const script = { text: listScript, args: [cluster.backup.directory, journalUnit(cluster)] }
+  const { directory } = cluster.backup
+  const script = { text: listScript, args: [directory, journalUnit(cluster)] }
   const options = { what: 'list the journal', signal, timeoutMs: 30_000 }
   return Promise.all(
     connectedHosts(context).map(async (host) => {
       const askedMs = Date.now()
-      const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options).catch(
-        asResult(signal),
-      )
+      const { code, stdout, stderr } = await readUnlessHanging(
+        hostOf(connections, host),
+        directory,
+        script,
+        options,
+      ).catch(asResult(signal))
       return {
         ...parseListing(host, stdout, askedMs),
         ...(code !== 0 && { notListed: cleanLine(stderr.trim().split('\n').at(-1) ?? '') }),

@@ -3,9 +3,9 @@ import { shellFile } from '#base/shell-file.ts'
 import { suggest } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
-import { runScript } from '#engine/run-script.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { readUnlessHanging } from '#observe/disk/unless-hanging.ts'
 import type { Session } from '#session/session.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
@@ -76,7 +76,7 @@ export function readBackupHosts({ cluster, connections, signal }: Context): Prom
       const { data, wal = '' } = clusterOn(cluster, host).paths
       const script = { text: listScript, args: [directory, data, wal, cluster.service.name] }
       try {
-        const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
+        const { code, stdout, stderr } = await readUnlessHanging(hostOf(connections, host), directory, script, options)
         if (code === 0) return parseBackups(cluster, host, stdout, Date.now())
         return { host, notListed: cleanLine(stderr.trim().split('\n').at(-1) ?? '') }
       } catch (error) {

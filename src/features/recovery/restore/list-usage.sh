@@ -1,7 +1,9 @@
 # Prints the KiB that each entry of a directory takes, the backups if they are on the same file system, and the rest of that file system.
 # Arguments: the directory, which may be missing; the directory of the backups, or empty.
 
+. ../../../observe/disk/unless-hanging.sh
 folder=$1 backups=$2 at=$1
+unless_hanging 5 "$backups" '' ls -- "$backups" >/dev/null 2>&1 || backups=''
 while [ ! -e "$at" ]; do at=${at%/*}; [ "$at" ] || at=/; done
 set --
 for entry in "$folder"/* "$folder"/.[!.]*; do [ ! -e "$entry" ] || [ "$entry" = "$backups" ] || set -- "$@" "$entry"; done

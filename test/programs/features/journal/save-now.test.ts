@@ -20,6 +20,9 @@ test.each([
     systemctl: `[ "$1" != is-active ] || exit ${timerCode}`,
     'systemd-run': `echo "$*" >${planned}`,
   })
-  expect(await runHere({ text, args: ['journal.service', turnS] }, folder)).toMatchObject({ code: 0, stdout: '' })
+  expect(await runHere({ text, args: ['journal.service', turnS, '/backups', '60'] }, folder)).toMatchObject({
+    code: 0,
+    stdout: '',
+  })
   expect(readFileSync(planned, 'utf8')).toMatch(expected)
 })
