@@ -6,7 +6,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { hasSamePeerAddress } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { lostHosts, recoverAdvice } from '../quorum/lost.ts'
-import { operationNode } from '../typed-operation.ts'
+import { isRestore, operationNode } from '../typed-operation.ts'
 
 /**
  * Without quorum, etcd does not return its member list. Then `pki/` shows whether the inventory lacks a member: the
@@ -26,9 +26,9 @@ export function leftOutMembers(
       !cluster.nodes.some((node) => hasSamePeerAddress(node, member)) && !isOnOwnHost(cluster, member.name, observed),
   )
   const names = missing.map(({ name }) => name)
-  // An unfinished removal has deleted its node itself, and has its own advice.
+  // An unfinished removal or restore has deleted its nodes itself, and has its own advice.
   const leaving = unfinished?.name === 'member remove' ? operationNode(unfinished) : undefined
-  if (names.every((name) => name === leaving)) return []
+  if (isRestore(unfinished) || names.every((name) => name === leaving)) return []
   return [
     warningOn(names.join(', '), {
       code: 'member-not-in-inventory',

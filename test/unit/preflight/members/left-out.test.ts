@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 
+import type { OperationRecord } from '#engine/operation.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { leftOutMembers } from '#preflight/members/left-out.ts'
 import { away, cluster, etcd, host } from '../../observe/samples.ts'
@@ -19,6 +20,10 @@ test('names the member for which the others wait, although the inventory no long
 
 test('is silent if the others serve: the member may have been removed', () => {
   expect(leftOutMembers(edited, store, { hosts: new Map([['node1', host(of, 'node1')]]) })).toEqual([])
+})
+
+test.each(['recover', 'snapshot restore --replace'])('leaves the advice to an unfinished %s', (name) => {
+  expect(leftOutMembers(edited, store, observed, { name } as OperationRecord)).toEqual([])
 })
 
 test('the recovery also names the lost hosts, as it needs all of them', () => {
