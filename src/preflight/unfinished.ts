@@ -9,7 +9,7 @@ import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { StoredState } from '#state/state.ts'
 import { admit, type CommandRequest, type StateOf } from './admit.ts'
 import { repairLine, repairsOf, type MemberStates, type Repair } from './repairs.ts'
-import { typedOperation, withSuspended } from './typed-operation.ts'
+import { isRestore, typedOperation, withSuspended } from './typed-operation.ts'
 
 /**
  * An operation is a command with several stages, which writes a record so that it can be resumed. While such a record
@@ -95,6 +95,15 @@ export function checkAdmitted(
 ): Problem[] {
   const { does } = admit(request, unfinished, statesIn(cluster, observed))
   return does === 'refuse' ? checkUnfinished(unfinished, undefined, observed) : []
+}
+
+/**
+ * Whether advice may name `recover`. That ends an unfinished `snapshot restore` only if its new cluster has served. The
+ * resumed restore finds that out, and then names `recover` itself.
+ */
+export function mayAdviseRecover(unfinished: OperationRecord | undefined, stateOf: StateOf): boolean {
+  if (isRestore(unfinished)) return unfinished?.name === 'recover'
+  return admit({ command: 'recover' }, unfinished, stateOf).does !== 'refuse'
 }
 
 /** The repairs for this member that the operation on the hosts admits. */

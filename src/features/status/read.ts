@@ -37,7 +37,7 @@ import { stalledRemoval, votersDuring } from '#preflight/members/stalled-removal
 import { unstartedProblems } from '#preflight/members/unstarted.ts'
 import { memberRemarks } from '#preflight/remarks.ts'
 import { isRestore, operationNodes } from '#preflight/typed-operation.ts'
-import { checkAdmitted, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
+import { mayAdviseRecover, statesIn, hasEndedElsewhere, unfinishedOperation } from '#preflight/unfinished.ts'
 import { checkUnshared } from '#preflight/unshared.ts'
 import { activityOf, observeFormerMembers, type FormerMemberState } from '#session/forget-former-members.ts'
 import { liveRun } from '#session/live-run.ts'
@@ -129,7 +129,7 @@ export async function readStatus(
     ? votersDuring(cluster, stalled)
     : recordedVoters(cluster, pki?.records.formed?.members, observed, storedMembers)
   // The advice for a lost quorum suggests `recover`, so give it only if no unfinished operation forbids that command.
-  const mayRecover = checkAdmitted({ command: 'recover' }, unfinished, { cluster, observed }).length === 0
+  const mayRecover = mayAdviseRecover(unfinished, statesIn(cluster, observed))
   // Only the warnings of these checks are needed: refusals appear in the drift, and former members follow below.
   const checkWarnings = [
     ...provider.check(observed),

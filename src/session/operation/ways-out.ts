@@ -1,8 +1,7 @@
 import type { OperationRecord } from '#engine/operation.ts'
 import type { ObservedState } from '#observe/state.ts'
-import { admit } from '#preflight/admit.ts'
 import { isQuorumLost, lostHosts, recoverAdvice } from '#preflight/quorum/lost.ts'
-import { unreachableHostsIn, memberStates, commandsToEnd } from '#preflight/unfinished.ts'
+import { unreachableHostsIn, mayAdviseRecover, memberStates, commandsToEnd } from '#preflight/unfinished.ts'
 import { unreachableNames } from '../connect.ts'
 import type { Session } from '../session.ts'
 import { isTooLateToAbort } from './registry.ts'
@@ -20,8 +19,7 @@ export async function readCommandsToEnd(
   if (observed === undefined) return commandsToEnd(record, unreachableNames(session.connections), { canAbort })
   const { cluster } = session
   const members = memberStates(cluster, observed)
-  const needsRecovery =
-    isQuorumLost(cluster, observed) && admit({ command: 'recover' }, record, members.stateOf).does !== 'refuse'
+  const needsRecovery = isQuorumLost(cluster, observed) && mayAdviseRecover(record, members.stateOf)
   const ifQuorumIsLost = needsRecovery ? recoverAdvice(lostHosts(cluster, observed)) : undefined
   return commandsToEnd(record, unreachableHostsIn(observed), { canAbort, members, ifQuorumIsLost })
 }

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 
 import type { OperationRecord } from '#engine/operation.ts'
 import type { ObservedHost } from '#observe/state.ts'
-import { abortLine, checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
+import { abortLine, checkUnfinished, mayAdviseRecover, unfinishedOperation } from '#preflight/unfinished.ts'
 import { away, cluster, host } from '../observe/samples.ts'
 
 const record: OperationRecord = {
@@ -98,4 +98,13 @@ test('if no host has the record any more, another controller has finished the op
   expect(unfinishedOperation(observed(one, two), record)).toEqual(record)
   expect(unfinishedOperation(observed(one, away), placed)).toEqual(placed)
   expect(unfinishedOperation(observed(one, { ...two, operation: record }), placed)).toEqual(placed)
+})
+
+test.each([
+  ['recover', true],
+  ['snapshot restore --replace', false],
+  ['upgrade', true],
+])('during an unfinished %s with data on one host, advice may name recover: %s', (name, expected) => {
+  const unfinished = { ...record, name, args: { onHost: { host: 'node1' } } }
+  expect(mayAdviseRecover(unfinished, () => ({ kind: 'lost' }))).toBe(expected)
 })
