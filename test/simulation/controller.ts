@@ -1,4 +1,4 @@
-import { lstatSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { lstatSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 
 import type { ControllerFile, World } from './model/world.ts'
 
@@ -19,6 +19,24 @@ export function readController(): Files {
     files.set(path, before?.text === file.text && before.mode === file.mode ? before : file)
   }
   return (onDisk = files)
+}
+
+/** Runs `work` while the current path has these files. The present ones are only moved, as a run may have some open. */
+export async function withController(files: Files, work: () => Promise<void>): Promise<void> {
+  const [path, present] = [process.cwd(), onDisk]
+  renameSync(path, `${path}.aside`)
+  mkdirSync(path)
+  process.chdir(path)
+  onDisk = new Map()
+  writeController(files)
+  try {
+    await work()
+  } finally {
+    rmSync(path, { recursive: true })
+    renameSync(`${path}.aside`, path)
+    process.chdir(path)
+    onDisk = present
+  }
 }
 
 /** Gives the current directory these files, and no others. */

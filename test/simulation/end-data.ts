@@ -8,14 +8,14 @@ export function flawInData(world: World, { scenario, before }: Setting): string 
   const isNew = id !== before.etcd.id
   const file = isNew ? before.controller.get(scenario.restores ?? '') : undefined
   const saved = file && storeIn(Buffer.from(file.text, 'latin1')).keys
-  const dropped = before.etcd.store.keys.filter((key) => saved?.includes(key) === false)
+  const givenUp = isNew ? world.user.keysGivenUp : []
+  const dropped = before.etcd.store.keys.filter((key) => saved?.includes(key) === false && givenUp.includes(key))
   const kept = dropped.find((key) => store.keys.includes(key))
   if (kept !== undefined) return `the cluster has the key ${kept}, which the snapshot lacks`
   // A fault may destroy the last copy of a key. Each key that a host still has must be in the cluster.
   const survivingStores = world.machines.flatMap(storesOn)
-  const owed = [...(saved ?? []), ...survivingStores.flatMap(({ keys }) => keys)].filter(
-    (key) => !dropped.includes(key),
-  )
+  const surviving = survivingStores.flatMap(({ keys }) => keys).filter((key) => !givenUp.includes(key))
+  const owed = [...(saved ?? []), ...surviving]
   const lost = owed.find((key) => !store.keys.includes(key))
   if (lost !== undefined) return `the cluster lacks the key ${lost}`
   if (isNew && [before.etcd.store, ...survivingStores].some((old) => old !== store && old.revision >= store.revision))

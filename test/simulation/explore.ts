@@ -8,7 +8,7 @@ import type { Setting } from './scenarios.ts'
 import type { Start } from './starts.ts'
 import { stateKey } from './state-key.ts'
 import { isChanged, isCommand, perform, takeStep, type Outcome } from './steps.ts'
-import { acceptsDowntime, choicesIn, localRecord, replaceableNode, type Choice } from './user.ts'
+import { acceptsDowntime, choicesIn, isRestoring, localRecord, replaceableNode, wayBack, type Choice } from './user.ts'
 
 export interface Result {
   /** The states after a cut and a fault. */
@@ -50,8 +50,15 @@ export class Exploration {
     const queue: { position: Position; trace: string[]; detours: number }[] = []
     await this.#checkRefusal()
     for (const start of starts) {
+      for (const harm of start.harms ?? [])
+        this.#report('Safe', `${this.#setting.scenario.commands[0]} ${harm}`, start.trace)
       const { world, trace } = await this.#attempt(start)
-      queue.push({ position: await this.#readStatus(world, trace), trace, detours: start.attempt ? 0 : detours })
+      const position = await this.#readStatus(world, trace)
+      queue.push({ position, trace, detours: start.attempt ? 0 : detours })
+      const command = wayBack(world)
+      if (command === undefined) continue
+      const cancelled = await this.#follow(position, { command, mustWork: true }, trace)
+      queue.push({ position: cancelled, trace: [...trace, command], detours: 0 })
     }
     for (const { position, trace, detours: detoursLeft } of queue) {
       if (this.#visited.has(`${position.id} ${detoursLeft}`)) continue
@@ -104,7 +111,10 @@ export class Exploration {
     const trace = [...before, command]
     if (!isCommand(command)) return this.#readStatus(await takeStep(this.#setting, world, command), trace)
     const outcome = await this.#perform(world, command, trace)
-    if (outcome.answer.exitCode === 0) return this.#readStatus(outcome.world, trace)
+    // A restore that has done its work still fails if a host is back with the old data. `status` names the repair.
+    const isDone =
+      outcome.answer.codes.join() === 'gone-host-is-back' && isRestoring(world) && !isRestoring(outcome.world)
+    if (outcome.answer.exitCode === 0 || isDone) return this.#readStatus(outcome.world, trace)
     if (acceptsDowntime(world, outcome.answer))
       return this.#positionOf(outcome.world, [{ command: `${command} --allow-downtime`, mustWork }])
     if (mustWork && !isBeyondAdvice(world)) {

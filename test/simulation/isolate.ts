@@ -16,6 +16,7 @@ const standIns = {
   'observe/network/tls-endpoints.ts': 'wires.ts',
   'observe/parse/host.ts': 'read-host.ts',
   'snapshots/download.ts': 'download.ts',
+  'ui/ask.ts': 'ask.ts',
 }
 
 /** The time of this process. The date is that of a world, and may go back. `skippedMs` only grows. */

@@ -13,6 +13,8 @@ export interface Scenario {
   commands: string[]
   /** Each of these traces follows each cut. At first, node1 is the leader. */
   faults: string[]
+  /** Each of these happens at each moment of the first command, which then goes on. second-events.ts lists them. */
+  secondEvents?: string[]
   /** After each fault, the user also tries each of these traces, although nothing advises it. */
   attempts?: string[]
   /** The command may leave no record: the user repeats it when the cluster is healthy. */
@@ -42,6 +44,9 @@ const inReclaim = ['stop node2', 'wipe node2', 'kill node1']
 const ca = ['rotate-certs --ca', 'rotate-certs --ca --continue', 'rotate-certs --ca --continue']
 /** Of the two survivors, node1 has missed a write. */
 const lossOfQuorum = ['stop node1', 'put newest', 'kill node3', 'kill node4', 'kill node5']
+const secondRuns = ['terminal', 'controller'].flatMap((place) =>
+  ['yes', 'no'].flatMap((answer) => [`${place} says ${answer}`, `waiting ${place} says ${answer}`]),
+)
 const reinstalledInUpgrade = [`upgrade ${labRelease['3.7']} @upgrade-member.sh`, 'reinstall node3']
 const backup = ['put saved', 'snapshot save backup.db', 'put unsaved']
 /** The commands that stop, remove or start members. node1 leads, and the faults concern node2 or node3. */
@@ -257,6 +262,42 @@ export const scenarios: Record<string, Scenario> = {
     commands: ['snapshot restore --replace backup.db'],
     restores: 'backup.db',
     faults: inRestore,
+  },
+  'restore-events': {
+    ...cluster({ tls: 'off' }, ...backup, 'put unsaved-too'),
+    commands: ['snapshot restore --replace backup.db'],
+    restores: 'backup.db',
+    faults: ['try-put later', 'try-put later; kill node3', 'try-put later; wipe node1'],
+    secondEvents: ['kill node1', 'kill node3', ...secondRuns],
+  },
+  // The file is uploaded before the question, to node1, whose member the others join.
+  'restore-large-events': {
+    ...cluster({}, 'put-large first', ...backup, 'put unsaved-too'),
+    commands: ['snapshot restore --replace backup.db'],
+    restores: 'backup.db',
+    faults: ['try-put later; kill node1'],
+    secondEvents: ['kill node1', 'terminal says no', 'waiting terminal says no', 'controller says yes'],
+  },
+  'restore-without-host': {
+    ...cluster({ tls: 'off' }, ...backup, 'unplug node3', 'put unsaved-too'),
+    commands: ['snapshot restore --replace backup.db --gone node3'],
+    restores: 'backup.db',
+    faults: ['try-put later', 'boot node3; try-put later'],
+    secondEvents: ['boot node3', 'kill node2'],
+  },
+  // With any of the dead hosts, the survivors have a quorum again.
+  'recover-events': {
+    ...cluster({ nodes: 4, tls: 'off' }, 'stop node1', 'put newest', 'unplug node3', 'unplug node4', 'boot node1'),
+    commands: ['recover --gone node3,node4'],
+    faults: ['try-put later', 'boot node3; try-put later'],
+    secondEvents: ['boot node3', 'kill node1', ...secondRuns],
+  },
+  // Only the dead hosts have the last write.
+  'recover-large-events': {
+    ...cluster({}, 'put-large first', 'stop node1', 'put newest', 'unplug node2', 'unplug node3', 'boot node1'),
+    commands: ['recover --gone node2,node3'],
+    faults: ['boot node3; try-put later'],
+    secondEvents: ['boot node3', 'waiting terminal says no', 'controller says yes'],
   },
   // Of five members, one can be defragmented while another is stopped.
   reclaim: { ...cluster({ nodes: 5, tls: 'off' }, 'fill 10%'), commands: ['space --reclaim'], faults: inReclaim },

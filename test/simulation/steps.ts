@@ -9,12 +9,14 @@ import type { Store } from './model/store.ts'
 import { copyWorld, inventoryOf, machineOf, type World } from './model/world.ts'
 import { runCommand } from './run-command.ts'
 import { authLine, nodeLine, type Scenario, type Setting } from './scenarios.ts'
+import { hasSecondEvent, runWithEvent } from './second-events.ts'
 import { stateKey } from './state-key.ts'
 import { decide, localRecord } from './user.ts'
 
 // A trace is a list of steps, each one of these:
 //   upgrade 3.7.5      a command
 //   upgrade 3.7.5 @5   a command that is killed at its fifth cut; with @NAME.sh, after the first run of that script
+//   recover +5 EVENT   a command with a second event at its fifth moment; see second-events.ts
 //   kill node3         a fault
 //   cut node2 node3    a fault of a link
 //   put KEY            an act of clients
@@ -70,6 +72,7 @@ export function isFault(step: string): boolean {
 export async function takeStep(setting: Setting, world: World, step: string, mustWork = false): Promise<World> {
   const [word = '', node = ''] = step.split(' ')
   if (isFault(step)) return withFault(world, step)
+  if (hasSecondEvent(step)) return (await runWithEvent(setting, world, step, ['--json'])).world
   const act = clientActs[word]
   if (act !== undefined) return withStore(world, act(world, node))
   if (word === 'disown') return asUnmanagedCluster(world)
@@ -146,7 +149,7 @@ export function withOptions(command: string, ...options: string[]): string[] {
   return args.toSpliced(args.includes('--') ? args.indexOf('--') : args.length, 0, ...options)
 }
 
-export function withFault(before: World, step: string): World {
+function withFault(before: World, step: string): World {
   const [fault, node = '', other] = step.split(' ') as [Fault, string?, string?]
   const world = copyWorld(before)
   const machine = machineOf(world, node)
@@ -156,6 +159,7 @@ export function withFault(before: World, step: string): World {
 }
 
 function withStore(before: World, store: Store): World {
+  if (store === before.etcd.store) return before
   if (before.etcd.leader === undefined) throw new Error('the cluster accepts no write')
   const world = copyWorld(before)
   world.etcd.store = store

@@ -63,6 +63,7 @@ export function decide(before: World, command: string): World {
   user.removedNodes = [...new Set([...user.removedNodes, ...leaving])].toSorted()
   if (command.includes('--continue')) user.pausesPassed = user.pausesRead.length
   if (givesUp(before, command)) user.hasGivenUp = true
+  if (command.includes('--abort') && isRestoring(before)) user.keysGivenUp = []
   return { ...before, user }
 }
 
@@ -93,6 +94,22 @@ export function replaceableNode(world: World): string | undefined {
     world.etcd.leader !== undefined
     ? node
     : undefined
+}
+
+/** Returns the command that cancels an unfinished restore, if the old cluster can still serve. */
+export function wayBack(world: World): string | undefined {
+  const { id, leader } = world.etcd
+  if (!isRestoring(world) || localRecord(world)?.args.clusterId !== id || isMajorityLost(world)) return undefined
+  if (hasSwapped(world) && leader === undefined) return undefined
+  return `${finishCommand(world)?.replace(/ --gone \S+/, '')} --abort`
+}
+
+/** Whether the unfinished restore has renamed the old data on a host that answers. */
+function hasSwapped(world: World): boolean {
+  const oldId = localRecord(world)?.args.clusterId
+  return world.machines.some(
+    ({ isDead, renamed }) => !isDead && Object.values(renamed).some(({ clusterId }) => clusterId === oldId),
+  )
 }
 
 function judge(world: World, command: string): Choice | undefined {
@@ -150,6 +167,11 @@ const restores = /^(recover|snapshot restore)\b/
 /** The user gives up only dead hosts, and only a cluster that cannot be repaired. The only snapshot is backup.db. */
 function judgeRestore(world: World, advised: string): Choice | undefined {
   if (givesUp(world, advised)) return { command: advised, mustWork: false }
+  // If a restored cluster is lost with all its data, the user wants the snapshot again, not the data from before.
+  if (finishCommand(world)?.includes('backup.db') === true && world.machines.every(({ data }) => data === undefined)) {
+    if (advised.includes('--from FILE')) return judgeRestore(world, advised.replace('FILE', 'backup.db'))
+    if (advised.includes('--from node')) return undefined
+  }
   // An unfinished removal has taken these out of the inventory, and they have no data to come back with.
   const emptied = world.user.removedNodes.filter(
     (node) =>
@@ -166,7 +188,11 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
   const command = isUnanswered ? advised.replace(/^recover/, `recover --gone ${dead.join(',')}`) : advised
   const gone = goneIn(command)
   const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
-  if (!isWanted || !gone.every(isDead) || /\b[A-Z]{3,}\b/.test(command)) return undefined
+  // The user stands by the hosts that the unfinished restore has given up, also if one is back.
+  const recorded = isRestoring(world) ? goneIn(finishCommand(world) ?? '') : []
+  const returned = gone.filter((node) => !isDead(node))
+  if (!isWanted || returned.some((node) => !recorded.includes(node)) || /\b[A-Z]{3,}\b/.test(command)) return undefined
+  if (returned.length > 0 && !hasSwapped(world)) return { command, mustWork: false }
   const [, source] = /--from (node\d)/.exec(command) ?? []
   if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
     return undefined
@@ -248,7 +274,7 @@ function lacksData(world: World, node: string): boolean {
 }
 
 function finishCommand(world: World): string | undefined {
-  return localRecord(world)?.finish.replace('etcd-deploy ', '')
+  return localRecord(world)?.finish.replace('etcd-deploy ', '').replace(`${process.cwd()}/`, '')
 }
 
 export function localRecord({

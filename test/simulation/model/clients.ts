@@ -6,6 +6,8 @@ import type { World } from './world.ts'
 /** What clients do, or the user with etcdctl. Each function returns the cluster's new store. */
 export const clientActs: Record<string, (world: World, argument: string) => Store> = {
   put: ({ etcd }, key) => withKey(etcd.store, key),
+  /** Like `put`, but without a leader the client gets an error. */
+  'try-put': ({ etcd }, key) => (etcd.leader === undefined ? etcd.store : withKey(etcd.store, key)),
   'put-large': ({ etcd }, key) => ({ ...withKey(etcd.store, key), liveBytes: largeBytes }),
   /** Someone gives root a password that neither the inventory nor the hosts have. */
   'change-password': ({ etcd: { store } }) => {

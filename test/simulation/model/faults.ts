@@ -1,6 +1,7 @@
 import { byHand } from './by-hand.ts'
 import { remove } from './files.ts'
 import { linkFaults } from './links.ts'
+import { locks } from './locks.ts'
 import { settle, startUnit, unwatched, type Scene } from './service.ts'
 import type { Machine } from './world.ts'
 
@@ -51,7 +52,11 @@ export const faults = {
 export type Fault = keyof typeof faults
 
 export function strike(world: Scene['world'], fault: Fault, machine: Machine, other?: Machine): void {
+  const hasReturned = fault === 'boot' && machine.isDead && world.user.removedNodes.includes(machine.node ?? '')
+  // The operation cannot end as planned if a host is back that it was to give up.
+  world.user.hasGivenUp ||= hasReturned
   faults[fault](machine, unwatched(world), other)
+  if (machine.isDead) locks.get(machine)?.lose()
   settle(unwatched(world))
 }
 

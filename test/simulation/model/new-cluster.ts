@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { idsOfNewCluster } from '#etcd/member-ids.ts'
 import type { Scene } from './service.ts'
 import { bytesInUse } from './store.ts'
-import { noCluster, type Data } from './world.ts'
+import { noCluster, storesOn, type Data } from './world.ts'
 
 /** etcd's settings `initial-cluster`, `initial-cluster-token` and `initial-advertise-peer-urls`. */
 interface Initial {
@@ -44,6 +44,11 @@ export function enterNewCluster({ world, onHarm }: Scene, memberData: Data): voi
     return
   }
   if (etcd.leader !== undefined) onHarm('forms a second cluster beside one that serves')
+  // A fault may have destroyed the last copy of a key.
+  const surviving = machines.flatMap(storesOn).flatMap(({ keys }) => keys)
+  const excused = [...store.keys, ...world.user.keysGivenUp]
+  const lost = etcd.store.keys.find((key) => surviving.includes(key) && !excused.includes(key))
+  if (lost !== undefined) onHarm(`loses the write of the key ${lost}, which no question has counted`)
   const members = founders.map((founder) => ({ ...founder, clientUrls: [], isLearner: false }))
   Object.assign(etcd, noCluster(), { id, members, version, store, firstStore: store, generation: etcd.generation + 1 })
 }

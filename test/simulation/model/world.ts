@@ -130,6 +130,8 @@ export interface User {
   /** How many of them were followed by `--continue`. */
   pausesPassed: number
   removedNodes: string[]
+  /** The keys whose loss a question has counted, and the user has accepted. */
+  keysGivenUp: string[]
   /** The user has tried to cancel or reverse the operation. */
   hasGivenUp: boolean
 }
@@ -146,7 +148,7 @@ export function newWorld(nodes: number): World {
     machines: [...nodeMachines, ...spareAddresses.map((address) => newMachine(undefined, address))],
     etcd: noCluster(),
     controller: new Map(),
-    user: { pausesRead: [], pausesPassed: 0, removedNodes: [], hasGivenUp: false },
+    user: { pausesRead: [], pausesPassed: 0, removedNodes: [], keysGivenUp: [], hasGivenUp: false },
   }
 }
 

@@ -1,3 +1,4 @@
+import { locks } from '../model/locks.ts'
 import { adopting } from './adoption.ts'
 import { askingEtcd } from './ask-etcd.ts'
 import { authenticating } from './auth.ts'
@@ -11,6 +12,7 @@ import { restoring } from './restore.ts'
 import { reclaiming } from './space.ts'
 import { startingAndStopping } from './start-and-stop.ts'
 import { upgrading } from './upgrade.ts'
+import { uploading } from './upload.ts'
 
 /**
  * The scripts whose output is always the same, as the model lacks their subject: clients, firewalls, logs and so on.
@@ -26,7 +28,6 @@ const constantOutputs: Record<string, string> = {
   'observe/clients/read-clients.sh': 'sockets\n',
   'observe/network/read-rejections.sh': '',
   'session/kv/read-access.sh': 'url http://127.0.0.1:2379\n',
-  'session/read-lock-holder.sh': '',
   "grep -h ' 0A ' /proc/net/tcp /proc/net/tcp6 2>/dev/null || :": '',
   'grep -lsx etcd /proc/[0-9]*/comm | wc -l': '1\n',
   'systemctl show "$1" -p RequiredBy -p RequisiteOf -p BoundBy -p ConsistsOf': '',
@@ -36,6 +37,7 @@ const models: Models = {
   'observe/probe/peers.sh': readPeers,
   'observe/probe/read-host.sh': readHost,
   'features/status/read-journal.sh': ({ machine }) => linesOf([machine.crash?.message]),
+  'session/read-lock-holder.sh': ({ machine }) => linesOf([locks.get(machine)?.fence.holder]),
   ...adopting,
   ...askingEtcd,
   ...authenticating,
@@ -46,6 +48,7 @@ const models: Models = {
   ...restoring,
   ...startingAndStopping,
   ...upgrading,
+  ...uploading,
 }
 
 export function modelOf(name: string): Model | undefined {

@@ -14,6 +14,10 @@ export interface Call extends Scene {
   files: readonly FilePut[]
   /** The files that the host has while this connection lasts, and their directory if the script is to use them. */
   loan: { files: Map<string, string>; folder: string | undefined }
+  /** What the script reads from descriptor 3. */
+  input: Buffer | undefined
+  /** Lets the other hosts of the wave run their scripts. */
+  wait(): Promise<void>
   /** Marks a moment inside the script at which the controller may die. */
   mayBeCut(): void
 }

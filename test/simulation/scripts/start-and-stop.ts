@@ -1,5 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
-
 import { canDial, hasLeader, memberOn, serves } from '../model/etcd.ts'
 import { installFiles, move, remove, textOf, writeFile } from '../model/files.ts'
 import { settle, startUnit, stopUnit } from '../model/service.ts'
@@ -72,7 +70,7 @@ export function disable(call: Call, service: string): void {
 
 /** The other hosts of the wave run their scripts meanwhile. */
 export async function becomesHealthy(member: MemberCall): Promise<boolean> {
-  if (!isHealthy(member)) await setImmediate()
+  if (!isHealthy(member)) await member.call.wait()
   return isHealthy(member)
 }
 
