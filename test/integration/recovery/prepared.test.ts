@@ -6,12 +6,13 @@ import { etcdApi } from '../../instruments/etcd-api.ts'
 import { onTerminal } from '../../instruments/on-terminal.ts'
 import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
 import { program } from '../../instruments/run-cli.ts'
-import { hostOutput, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
+import { hostOutput, labReset, pauseHost, unpauseHost, type NodeName } from '../../lab/lab.ts'
 import { loadClients } from '../support/cluster.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { expectEnd, runHeld } from '../support/restores.ts'
 import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
+import { newSite } from '../support/site.ts'
 import { deployClusterOn, readKeysOn, long, lost, put, recover, readClusterStatus, three } from './lost-quorum.ts'
 
 // The new data is built beside the old, and the old cluster ends only afterwards.
@@ -131,23 +132,39 @@ test('hanging clients do not delay the stop of a survivor, and its data stays on
   expect(eventText(run)).toMatch(/the cluster serves[^]*fetch a copy/)
 })
 
-test.runIf(await hasReleasedCommits()).for(['rename the data', 'restore the snapshot'])(
-  'a recovery that 1.3.0 has begun is finished after "%s"',
-  long,
-  async (change) => {
-    const released = await buildReleasedProgram(releases['1.3.0'])
-    const site = await deployClusterOn(three)
-    if (change === 'restore the snapshot') await makeLarge(site)
-    await put('node1', 'kept')
-    await Promise.all(lost.map((host) => hostOutput(host, 'systemctl stop etcd; rm -r /var/lib/etcd/member')))
-    await untilLeaderless('node1')
-    const killed = await site.run(['recover', '--yes'], { program: released, killAfter: `"change-end".*${change}` })
-    expect(killed.signal, eventText(killed)).toBe('SIGKILL')
-    await expectDone(site.run(['recover', '--yes']))
-    expect(await readKeysOn('node3')).toContain('kept')
-    await expectEqualVoters(three)
-  },
-)
+test.runIf(await hasReleasedCommits()).for([
+  ['1.3.0', 'rename the data'],
+  ['1.3.0', 'restore the snapshot'],
+  ['1.4.0', 'rename the data'],
+] as const)('a recovery that %s has begun is finished after "%s"', long, async ([release, change]) => {
+  const released = await buildReleasedProgram(releases[release])
+  const site = await deployClusterOn(three)
+  if (change === 'restore the snapshot') await makeLarge(site)
+  await put('node1', 'kept')
+  await Promise.all(lost.map((host) => hostOutput(host, 'systemctl stop etcd; rm -r /var/lib/etcd/member')))
+  await untilLeaderless('node1')
+  const killed = await site.run(['recover', '--yes'], { program: released, killAfter: `"change-end".*${change}` })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+  await expectDone(site.run(['recover', '--yes']))
+  expect(await readKeysOn('node3')).toContain('kept')
+  await expectEqualVoters(three)
+})
+
+test.runIf(await hasReleasedCommits())('a restore that 1.4.0 has begun is finished', long, async () => {
+  const released = { program: await buildReleasedProgram(releases['1.4.0']) }
+  await labReset(three)
+  const site = await newSite({ nodes: three })
+  onTestFinished(() => site.remove())
+  await expectDone(site.run('up', released))
+  const file = join(site.folder, 'early.db')
+  await put('node1', 'early')
+  await expectDone(site.run(['snapshot save', file], released))
+  const killed = await site.run([...replace, file], { ...released, killAfter: '"change-end".*rename the data' })
+  expect(killed.signal, eventText(killed)).toBe('SIGKILL')
+  await expectDone(site.run([...replace, file]))
+  expect(await readKeysOn('node3')).toEqual(['early'])
+  await expectEqualVoters(three)
+})
 
 /** Returns the function that wakes the hosts. */
 async function freeze(hosts: readonly NodeName[]): Promise<() => Promise<unknown>> {
