@@ -146,10 +146,14 @@ const defaultConnectMs = 20_000
 
 function connectTimeoutMs(cluster: Machines, name: NodeName, { command, dead, isImpatient }: Connecting): number {
   const { connectMs } = timeoutsOf(cluster, name)
-  // Shorten the timeout for a dead host, unless the user has raised it above the default: then the hosts are slow, and
-  // a slow host must not count as dead.
-  const isShortened = (isImpatient === true || dead?.includes(name) === true) && connectMs <= defaultConnectMs
-  return Math.min(connectMs, isShortened ? deadHostConnectMs : (commandTraits(command).connectMs ?? Infinity))
+  return isImpatient === true || dead?.includes(name) === true
+    ? shortenedTimeoutMs(connectMs, deadHostConnectMs)
+    : Math.min(connectMs, commandTraits(command).connectMs ?? Infinity)
+}
+
+/** A user who has raised the timeout above the default has slow hosts, and a slow host must not count as dead. */
+export function shortenedTimeoutMs(connectMs: number, shortMs: number): number {
+  return connectMs > defaultConnectMs ? connectMs : Math.min(connectMs, shortMs)
 }
 
 export function closeAll(connections: ReadonlyMap<string, Connection>): void {

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
+import { coded } from '../../facts.ts'
 import { onTerminal, type Terminal } from '../../instruments/on-terminal.ts'
 import { program } from '../../instruments/run-cli.ts'
 import { isStopped } from '../../instruments/while-stopped.ts'
@@ -10,7 +11,7 @@ import { hostOutput } from '../../lab/lab.ts'
 import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { nodesInFile, untilLeaderless } from '../support/lost-hosts.ts'
 import { expectEnd, runHeld } from '../support/restores.ts'
-import { coded, eventsOf, eventText, expectDone } from '../support/run-events.ts'
+import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import {
   deployClusterOn,
@@ -108,6 +109,23 @@ test('hosts that return after their first login has failed get their cluster bac
   expect(nodesInFile(site)).toEqual(three)
   expect(await hostOutput('node1', 'ls /var/lib/etcd')).toBe('member\n')
   expect(await readClusterStatus(site)).toMatchObject({ clusterId, operation: null })
+})
+
+test('a recovery is not finished beside a quorum of the old cluster that has returned', long, async () => {
+  const site = await deployClusterOn(three)
+  await put('node1', 'early')
+  const show = await loseHosts(lost)
+  await untilLeaderless('node1')
+  await site.run(recover, { killAfter: '"change-end".*rename the data' })
+  await show()
+  await Promise.all(lost.map((host) => hostOutput(host, 'systemctl start --no-block etcd')))
+  await put('node2', 'elsewhere')
+  await expectEnd(site.run(recover), 3, coded('member-not-gone'))
+  expect(await hostOutput('node1', 'pgrep -x etcd || :')).toBe('')
+
+  await loseHosts(lost)
+  await expectDone(site.run(recover))
+  expect(await readKeysOn('node1')).toEqual(['early'])
 })
 
 test('the source and the loss stand directly above each question, and the tasks at the end', long, async () => {

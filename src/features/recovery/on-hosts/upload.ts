@@ -30,15 +30,6 @@ export function uploadToFirstHost(session: Session, snapshot: SnapshotToRestore)
   return removingUploadsOnError(session, upload)
 }
 
-/** Like `uploadToFirstHost`, and passes the upload to `use`, which must ask no question. */
-export async function withUploaded<T>(
-  session: Session,
-  snapshot: SnapshotToRestore,
-  use: (onHost: HostFile) => Promise<T>,
-): Promise<T> {
-  return removingUploadsOnError(session, use(await uploadToFirstHost(session, snapshot)))
-}
-
 /**
  * Removes the uploads from the hosts if `work` fails. They stay after an interruption, because the next run resumes
  * them, and if another run holds the locks, which may need them.

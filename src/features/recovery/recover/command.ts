@@ -66,7 +66,7 @@ async function recoverCluster(session: Session, logins: Promise<void>, options: 
   // Stop the survivors, choose the newest data, and build the new data beside the old, which stays untouched.
   const chosen = await takeData(situation, request, confirmed, locks).catch(warnOfStoppedAndThrow(session))
   const { decided, prepared } = await buildNewData(situation, chosen, { locks }).catch(warnOfStoppedAndThrow(session))
-  await requireStillDead(situation, logins)
+  await requireStillDead(situation, logins).catch(warnOfStoppedAndThrow(session))
 
   // Write the record. From here on, a rerun finishes the recovery.
   const record = await writeRestoreRecord(situation, decided)

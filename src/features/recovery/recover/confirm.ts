@@ -72,7 +72,7 @@ export async function confirmRecovery(
 
   const source = knownSource && !side ? recoverySourceText(knownSource) : undecidedSourceText(sources, side)
   await confirmDeadHosts(situation, named, { source, finish: draft.finish })
-  const lost = lossText(situation, olderSource, side)
+  const lost = lossText(situation, olderSource, search)
   await askToEndCluster(situation, {
     source,
     lost: [lost],
@@ -117,13 +117,19 @@ function undecidedSourceText(sources: readonly SourceCandidate[], side: SourceSe
   return names.length === 1 ? `the data of ${names.join()}` : `the newest data of these: ${names.join('; ')}`
 }
 
-function lossText({ gone }: Situation, olderSource: SourceCandidate | undefined, side: SourceSearch['side']): string {
+function lossText(
+  { gone, survivors }: Situation,
+  olderSource: SourceCandidate | undefined,
+  { side, from }: SourceSearch,
+): string {
   if (side !== undefined) return `all writes that ${side.join(', ')} did not receive will be lost`
   if (olderSource !== undefined) {
     const time = timeOfData(olderSource)
     return `all writes after ${olderSource.revision === undefined ? 'those of the source' : `revision ${olderSource.revision}`}${time === undefined ? '' : ` (${time})`} will be lost`
   }
-  return `the last writes will be lost if they have reached only ${namesOf(gone).join(', ') || 'members without data'}`
+  // With `--from`, the other survivors are not compared, and may be newer.
+  const unused = [...namesOf(gone), ...survivors.filter((name) => from !== undefined && name !== from)]
+  return `the last writes will be lost if they have reached only ${unused.join(', ') || 'members without data'}`
 }
 
 async function askToEndCluster({ session, observed, gone }: Situation, consequences: Consequences): Promise<void> {

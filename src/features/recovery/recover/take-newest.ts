@@ -16,12 +16,11 @@ import { withLocks } from '#session/with-locks.ts'
 import { copyDatabase } from '#snapshots/copy-database.ts'
 import { examineDatabases, warnOfUncompared } from '../on-hosts/examine-databases.ts'
 import { staysOnHosts, canSendData } from '../on-hosts/stays-on-hosts.ts'
-import { withUploaded } from '../on-hosts/upload.ts'
+import { removingUploadsOnError, uploadToFirstHost } from '../on-hosts/upload.ts'
 import { canBuildData, preparedDatabase } from '../prepare/ahead.ts'
 import { revisionOf, copyPath, type Data } from '../restore/data.ts'
 import { checkRestore } from '../restore/obstacles.ts'
 import type { Restoration } from '../restore/recorded.ts'
-import { warnOfStopped } from '../restore/stop-members.ts'
 import { testFile } from '../restore/test-file.ts'
 import { removeOverruled, withLogApplied, type CompleteDatabase } from './apply-log.ts'
 import { chooseSource, newestSourcesFirst, recoverySourceText } from './choose.ts'
@@ -59,9 +58,8 @@ export async function takeNewest(
     return { ...comparison, source: { label, revision }, onHost: data.onHost, copy: { of: data.onHost, to } }
   }
   // A large file is uploaded to one host only, and tested there. The other members copy it from the first.
-  const onHost = staysOnHosts(cluster, data)
-    ? await withUploaded(session, data, (uploaded) => testFile(session, data, uploaded).then(() => uploaded))
-    : undefined
+  const onHost = staysOnHosts(cluster, data) ? await uploadToFirstHost(session, data) : undefined
+  if (onHost !== undefined) await removingUploadsOnError(session, testFile(session, data, onHost))
   return { ...comparison, source: { label, file: data.file, sha256: data.sha256, revision }, onHost, copy: undefined }
 }
 
@@ -112,9 +110,7 @@ async function choose(
   for (const { name, point, data: unused } of sources)
     if (name !== chosen.name && point?.replay !== undefined && unused !== undefined) rmSync(unused.file)
   const data = chosen.data ?? (await readSourceData(session, chosen))
-  const problems = await checkRestore(session, data)
-  if (survivorNames.length > 0 && problems.some(({ warning }) => warning !== true)) warnOfStopped(session)
-  refuse(session, problems)
+  refuse(session, await checkRestore(session, data))
   return { chosen: { ...chosen, data }, compared: sources }
 }
 

@@ -72,7 +72,9 @@ export function checkDeadHostNames(
 ): Problem[] {
   const names = namesOf(deadHosts)
   const next =
-    names.length === 0 ? 'no host is missing, so leave out --gone' : `the missing hosts are: ${names.join(',')}`
+    names.length === 0
+      ? 'no host is missing, so leave out --gone'
+      : `the missing hosts are: ${names.join(',')}; name them only if they cannot start again`
   return named
     .filter((name) => !names.includes(name))
     .map((name) => {

@@ -26,6 +26,8 @@ export async function observeForRestore(
   typed: RestoreArguments,
   logins: Promise<void> | undefined,
 ): Promise<Observation> {
+  // An interruption may reject `logins` before it is awaited.
+  logins?.catch(() => {})
   await session.sharing?.beforeApplying('all')
   const earlyConnections = new Map(session.connections)
   // Each way to ask a dead host ends in a time-out: SSH, its client port, and a read without quorum. So try all at once.

@@ -5,7 +5,7 @@ import { confirmDeadHosts } from './dead-hosts.ts'
 import { restorationOf } from './recorded.ts'
 import type { Situation } from './situation.ts'
 import { rescueWrites } from './start-over.ts'
-import { requireStillDead } from './still-dead.ts'
+import { refuseReturnedQuorum, requireStillDead } from './still-dead.ts'
 import { lockUnchangedHosts } from './unchanged-hosts.ts'
 import { withDecisions } from './write-record.ts'
 
@@ -25,6 +25,6 @@ export async function resumeRestore(
     finish: record.finish,
   })
   await lockUnchangedHosts(situation)
-  await requireStillDead(situation, logins)
+  await Promise.all([requireStillDead(situation, logins), refuseReturnedQuorum(situation)])
   return withDecisions(record, { ...lockDecision, ...(await rescueWrites(situation)) })
 }

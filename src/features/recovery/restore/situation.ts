@@ -13,7 +13,7 @@ import type { Observation } from './observe.ts'
 import { presentClusterId } from './older-pki.ts'
 import { duringTlsEnable } from './paused-tls.ts'
 import { restorationOf, type Restoration } from './recorded.ts'
-import { restoreEvidence, restoreState } from './state.ts'
+import { restoreEvidence, restoreState, type RestoreState } from './state.ts'
 
 /**
  * What a new or resumed restore has found. It is read once, and no step adds to it. `clusterId` is that of the old cluster, `gone` has the members
@@ -34,10 +34,12 @@ export interface Situation extends Pick<Restoration, 'clusterId' | 'gone' | 'sur
   /** The record of the run that this one resumes. */
   earlier: Restoration | undefined
   /**
-   * The same record as `earlier`, but only once its source is final. The source is the snapshot or database to restore.
+   * The same record as `earlier`, but only if this run `keeps the data`. The source is the snapshot or database to restore.
    * While the old data is in place, each run chooses the source again, as the old cluster may have served meanwhile.
    */
   settled: Restoration | undefined
+  /** How far the interrupted run has come. */
+  stage: RestoreState['stage'] | undefined
   /**
    * The old cluster has ended: there was none to replace, or the run is resumed and `pki/` no longer records it. Data
    * on the hosts may then be that of the new cluster.
@@ -106,6 +108,7 @@ export function situationOf(
     total,
     earlier,
     settled,
+    stage: state?.stage,
     hasEnded,
   }
 }

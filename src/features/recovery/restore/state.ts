@@ -49,9 +49,10 @@ export function restoreState(
   const count = (state: OldData): number => survivors.filter((name) => oldData.get(name) === state).length
   // Only a member's database has an inode in the record. A new choice would not find it under its new name.
   const isSourceRenamed = onHost?.inode !== undefined && oldData.get(onHost.host) === 'given up'
-  const hasQuorumInPlace = count('in place') >= quorumOf(survivors.length + gone.length)
-  const isGivenUp = count('given up') > 0 && (isSourceRenamed || !hasQuorumInPlace)
-  if (isGivenUp || count('in place') + count('unknown') === 0) return { stage: 'given up', abort: 'too late', rerun }
+  const mayBeInPlace = count('in place') + count('unknown')
+  const mayHaveQuorum = mayBeInPlace >= quorumOf(survivors.length + gone.length)
+  const isGivenUp = count('given up') > 0 && (isSourceRenamed || !mayHaveQuorum)
+  if (isGivenUp || mayBeInPlace === 0) return { stage: 'given up', abort: 'too late', rerun }
   return { stage: 'recorded', abort: count('in place') > 0 ? 'works' : 'unknown', rerun: 'chooses again' }
 }
 

@@ -16,17 +16,15 @@ export async function stopMembers(session: Session, observed: ObservedState, fir
     throwAll(await changeHosts(session, wave, firstWave + index))
 }
 
-export function warnOfStopped({ emit }: Session): void {
-  const next = [`to start them without a recovery: ${suggest`up`}`]
-  emit({ type: 'warning', message: 'the survivors stay stopped, with their data in place', next })
-}
-
 /** For a failure or Ctrl-C before the record is written: says so if this run has stopped the survivors by then. */
 export function warnOfStoppedAndThrow(session: Session): (error: unknown) => never {
   return (error) => {
-    // With these codes, the survivors were only started, to look for a leader.
-    const areRunning = error instanceof DeployError && ['quorum-not-lost', 'leader-unknown'].includes(error.code)
-    if (session.changed.size > 0 && !areRunning) warnOfStopped(session)
+    // With these codes, the survivors run: they were only started to look for a leader, or have been started again.
+    const areRunning =
+      error instanceof DeployError && ['quorum-not-lost', 'leader-unknown', 'member-not-gone'].includes(error.code)
+    const next = [`to start them without a recovery: ${suggest`up`}`]
+    if (session.changed.size > 0 && !areRunning)
+      session.emit({ type: 'warning', message: 'the survivors stay stopped, with their data in place', next })
     throw error
   }
 }

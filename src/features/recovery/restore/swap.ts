@@ -59,7 +59,7 @@ export async function swapAndStart(
   if (onHost !== undefined && !situation.hasEnded && prepared === undefined)
     await findSource(session, onHost, recorded).catch(warnAndRethrow)
 
-  // Stop all members, and rename their data. From here on, there is no way back.
+  // Stop all members, then rename their data. With these renames, the old data is given up.
   const afterShutdown = await giveUpOldCluster(situation, record).catch(warnAndRethrow)
 
   // Members that had no leader may have their last writes only in their logs. `recover` has applied these already.
@@ -92,7 +92,7 @@ export async function swapAndStart(
 
 /**
  * Stops and disables all members, then renames `member` to `member.DATE` on each host, and then records the end of the
- * cluster in `pki/`. A crash in between leaves the record, and the old data under one of the two names; `restoreState`
+ * cluster in `pki/`. A crash in between, also between the renames of the data and of a separate WAL directory, leaves the record, and the old data under one of the two names; `restoreState`
  * tells what the next run does then. Once `pki/` has the end, this does nothing more, so that a resumed run cannot shut
  * down the new cluster. Returns the state of the hosts if it has ended the old cluster.
  */

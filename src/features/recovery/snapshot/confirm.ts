@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs'
 import { DeployError } from '#base/errors.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { savedTime } from '#etcd/snapshot/saved-time.ts'
+import type { HostFile } from '#observe/data/host-file.ts'
 import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
 import type { SnapshotFlags } from '#session/operation/snapshot-before.ts'
@@ -30,8 +31,8 @@ import { askToReplace } from './question.ts'
 import { onController, type RestoreSource } from './source.ts'
 
 /**
- * Shows what the restore will do, and asks if it ends a cluster. Returns the record with all decisions. From the answer
- * on, this run holds the locks of the hosts.
+ * Shows what the restore will do, and asks if it ends a cluster. Returns the record with all decisions. After that
+ * question, this run holds the locks of the hosts.
  */
 export async function confirmRestore(
   situation: Situation,
@@ -61,11 +62,7 @@ export async function confirmRestore(
   // A large file is uploaded before the question, because it is tested on its host.
   const uploaded = file && staysOnHosts(session.cluster, file) ? await uploadToFirstHost(session, file) : undefined
   try {
-    if (replaces && file !== undefined && isDatabaseReadable(file) && source.kind !== 'backup')
-      await testFile(session, file, uploaded)
-    if (replaces) warnOfReplaced(session, draft)
-    const copy = replaces ? await saveAndAsk(situation, decision) : undefined
-    if (replaces) await updateOlderPki(situation)
+    const copy = replaces ? await testAndAsk(situation, draft, decision, uploaded) : undefined
     // Clients' locks (keys with a short lease) may have changed hands during the question, so check them again.
     const lockDecision = replaces ? await settleLocks(locks, snapshot, time, decision.locks) : decision.locks
     return withDecisions(draft, {
@@ -81,9 +78,19 @@ export async function confirmRestore(
   }
 }
 
-/** Saves the present data and asks. Returns the database to download after the restore, if any. */
-async function saveAndAsk(situation: Situation, decision: RestoreDecision): Promise<Copy | undefined> {
-  const saved = decision.present.how === 'snapshot' ? await savePresent(situation.session) : undefined
+/** Tests the file, saves the present data, and asks. Returns the database to download after the restore, if any. */
+async function testAndAsk(
+  situation: Situation,
+  draft: OperationRecord,
+  decision: RestoreDecision,
+  uploaded: HostFile | undefined,
+): Promise<Copy | undefined> {
+  const { session } = situation
+  const file = onController(decision.source)
+  if (file !== undefined && isDatabaseReadable(file) && decision.source.kind !== 'backup')
+    await testFile(session, file, uploaded)
+  warnOfReplaced(session, draft)
+  const saved = decision.present.how === 'snapshot' ? await savePresent(session) : undefined
   try {
     await askToReplace(situation, decision, saved)
     await lockUnchangedHosts(situation)
@@ -91,7 +98,9 @@ async function saveAndAsk(situation: Situation, decision: RestoreDecision): Prom
     if (saved !== undefined) rmSync(saved)
     throw error
   }
-  return keepPresent(situation, decision, saved)
+  const copy = await keepPresent(situation, decision, saved)
+  await updateOlderPki(situation)
+  return copy
 }
 
 /** Removes the upload, unless another run holds the locks or has changed the hosts: that run may need the file. */

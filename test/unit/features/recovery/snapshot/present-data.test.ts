@@ -30,7 +30,10 @@ const database = { host: 'node1', path: '/var/lib/etcd/member/snap/db', sizeByte
 const renamed = '/var/lib/etcd/member.2027-01-01T000000Z/snap/db'
 
 /** Restores over a cluster that writes after its snapshot. Returns the last note, and the content of its file. */
-async function undoAfterRestore(inodeAt: string, withLog?: typeof database): Promise<{ note: string; content: string }> {
+async function undoAfterRestore(
+  inodeAt: string,
+  withLog?: typeof database,
+): Promise<{ note: string; content: string }> {
   // Time passes only while the snapshot is saved.
   vi.useFakeTimers({ toFake: ['Date'] })
   vi.mocked(takeSnapshot).mockImplementation(async (_, file) => {
