@@ -187,7 +187,15 @@ export function commandsToEnd(
   // A record that cannot be read has no command that finishes it.
   if (operation.finish === '')
     return ['if a newer etcd-deploy has begun it, finish it with that one', unverifiedRecordRemoval]
-  return [unverifiedRecordCaution, ...commandsFor(operation, unreachableHosts, facts), unverifiedRecordRemoval]
+  const deadHostsCaution = operation.finish.includes(' --gone ')
+    ? ['make sure that the hosts in --gone cannot start again']
+    : []
+  return [
+    unverifiedRecordCaution,
+    ...deadHostsCaution,
+    ...commandsFor(operation, unreachableHosts, facts),
+    unverifiedRecordRemoval,
+  ]
 }
 
 function commandsFor(
