@@ -5,7 +5,7 @@ import { encodeProtobuf, type Field } from '#etcd/kv/protobuf.ts'
 /** A record of a write-ahead log: its type and the fields of its data. */
 export type LogRecord = readonly [number, readonly Field[]]
 
-export const put = encodeProtobuf([[4, [[1, Buffer.from('key')]]]])
+const put = encodeProtobuf([[4, [[1, Buffer.from('key')]]]])
 
 export function entry(term: number, index: number, data: Buffer = put): LogRecord {
   return [
