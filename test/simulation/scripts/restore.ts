@@ -15,6 +15,7 @@ import { renameData } from './start-and-stop.ts'
 export const restoring: Models = {
   'features/recovery/recover/ask-status.sh': (call) => {
     const access = takeAccess(call)
+    if (call.machine.process?.isReady === false) return 'starting\n'
     if (!access.connects() || access.logIn().error !== undefined) throw new ScriptFailure(noAnswer)
     return statusJson(worldOf(call.world, call.machine), call.machine)
   },

@@ -55,8 +55,7 @@ export async function stopSurvivors(
   // A member that cannot start is no error: it is among the doubts.
   throwAll((await changeHosts(session, starts, 1)).filter(({ host = '' }) => !doubts.has(host)))
   // The members that were started may have found a leader, and the network may have healed during the questions.
-  const leaderless = starts.length === 0 ? await stillLeaderless(session, before) : undefined
-  const observed = leaderless ?? (await observeHosts(session))
+  const observed = (await stillLeaderless(session, before)) ?? (await observeHosts(session))
   refuse(session, [
     ...unreachableHosts(cluster, observed),
     ...(partition === undefined ? checkNoLeader(cluster, observed) : []),
@@ -94,7 +93,7 @@ function stopAtOnce({ service }: Cluster, host: NodeName): EtcdChange {
 }
 
 /**
- * Returns the observed state with a new status of each surviving member, if all report that they have no leader. A full
+ * Returns the observed state with a new status of each surviving member, if all are without a leader. A full
  * reading of the hosts would wait for a leader.
  */
 async function stillLeaderless(session: Session, before: ObservedState): Promise<ObservedState | undefined> {
@@ -105,12 +104,23 @@ async function stillLeaderless(session: Session, before: ObservedState): Promise
     survivors.map(async (node) => {
       const script = { text: askStatus, args: memberAccess(cluster, node) }
       const { stdout } = await runScript(hostOf(connections, node.name), script, options)
-      return { name: node.name, status: parseEndpointStatus(stdout) }
+      return { name: node.name, isStarting: stdout === 'starting\n', status: parseEndpointStatus(stdout) }
     }),
   )
-  if (answers.some(({ status }) => status === undefined || status.leader !== undefined)) return undefined
+  // A member that has become ready since `before` has had a leader.
+  const areLeaderless = answers.every(
+    ({ name, isStarting, status }) =>
+      isStarting ||
+      (status !== undefined && status.leader === undefined && reached(before, name)?.unit.active === 'active'),
+  )
+  if (!areLeaderless) return undefined
   return answers.reduce(
-    (state, { name, status }) => withHost(state, name, ({ etcd }) => ({ etcd: etcd && { ...etcd, status } })),
+    (state, { name, status }) =>
+      withHost(state, name, ({ etcd, unit }) =>
+        status === undefined
+          ? { etcd: undefined, unit: { ...unit, active: 'activating', sub: 'start' } }
+          : { etcd: etcd && { ...etcd, status } },
+      ),
     before,
   )
 }
