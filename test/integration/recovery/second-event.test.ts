@@ -85,14 +85,6 @@ test('hosts that return after their first login has failed get their cluster bac
   await untilLeaderless('node1')
   const built = '"change-end".*restore the snapshot'
 
-  const interrupted = await site.run(recover, { killAfter: built, signal: 'SIGINT' })
-  expect([interrupted.code, eventText(interrupted)]).toEqual([
-    130,
-    expect.stringContaining('the survivors stay stopped'),
-  ])
-  await hostOutput('node1', 'systemctl start --no-block etcd')
-  await untilLeaderless('node1')
-
   let child: ChildProcess | undefined
   const running = site.run(recover, {
     killAfter: built,
@@ -109,6 +101,14 @@ test('hosts that return after their first login has failed get their cluster bac
   expect(nodesInFile(site)).toEqual(three)
   expect(await hostOutput('node1', 'ls /var/lib/etcd')).toBe('member\n')
   expect(await readClusterStatus(site)).toMatchObject({ clusterId, operation: null })
+
+  await loseHosts(lost)
+  await untilLeaderless('node1')
+  const interrupted = await site.run(recover, { killAfter: built, signal: 'SIGINT' })
+  expect([interrupted.code, eventText(interrupted)]).toEqual([
+    130,
+    expect.stringContaining('the survivors stay stopped'),
+  ])
 })
 
 test('a recovery is not finished beside a quorum of the old cluster that has returned', long, async () => {
