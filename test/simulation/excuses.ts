@@ -74,7 +74,7 @@ const excuses: Excuse[] = [
   },
   {
     scenario: /^recover-large$/,
-    finding: /^Honest: recover --gone node\d is refused: .* may still serve clients beyond a broken network$/,
+    finding: /^Honest: recover --gone node\d( --from node\d)? is refused: .* cannot be reached, but may still serve/,
     why: 'A second recovery asks again about the hosts of the first. Without a terminal, it names the whole `--gone`.',
   },
   {
