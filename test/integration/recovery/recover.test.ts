@@ -168,7 +168,7 @@ test('without intact data the newest backup is restored, and without hosts a cop
   await loseHosts(pair)
   await expectEnd(site, ['recover'], 3, /enter new ones[^]*recover --gone node1,node2 --from FILE/)
   site.edit({ nodes: { node3: { address: labHost('node3').address } } })
-  await expectEnd(site, ['recover'], 3, /no host has data[^]*recover --gone node1,node2 .*--from FILE/)
+  await expectEnd(site, ['recover'], 3, /no host has data[^]*recover --from FILE/)
   writeFileSync(`${file}.gz`, gzipSync(readFileSync(file)))
   await expectDone(site.run(['recover', '--gone', 'node1,node2', '--from', `${file}.gz`, '--yes']))
   expect(await readKeysOn('node3')).toEqual(['saved'])
