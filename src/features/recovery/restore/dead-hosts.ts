@@ -181,7 +181,7 @@ export async function confirmDeadHosts(
   const makeSure = `make sure that ${names} cannot start again: delete the machine or its disk, or keep it off the network`
   printConsequences(session, {
     source,
-    lost: [`writes that only ${names} received will be lost`, danger],
+    lost: [`writes that only ${names} received will be lost`, `${hosts} cannot be reached, but may still run`],
     first: [makeSure],
   })
   await confirmedOr(

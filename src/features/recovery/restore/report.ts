@@ -29,7 +29,7 @@ export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>
 }
 
 export function restartClientsTask(): string {
-  return `restart the clients that watch or cache, such as kube-apiserver, controllers and schedulers; if the members have changed, give all clients the new endpoints: ${suggest`endpoints`}`
+  return `restart the clients that watch or cache, such as kube-apiserver and its controllers\nif the members have changed, give all clients the new endpoints: ${suggest`endpoints`}`
 }
 
 /** Prints what clients and the operator must know about every restored cluster. */
@@ -52,7 +52,7 @@ export function reportNewCluster({ cluster, emit }: Session, record: OperationRe
 
 /** `problems` has a warning for each dead host that may come back, and an error for each that is back. */
 export function reportDeadHosts(session: Session, problems: readonly Problem[]): void {
-  const task = `keep the dead hosts from starting again; to clean one up that answers, or to forget one that no longer exists: ${suggest`member remove ADDRESS`}`
+  const task = `keep the dead hosts from starting again\nonce one answers or no longer exists: ${suggest`member remove ADDRESS`}`
   for (const { error } of problems.filter(({ warning }) => warning === true))
     session.emit({ type: 'warning', ...warningOf(error), task })
   reportFormerMembers(
