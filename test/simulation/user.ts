@@ -197,7 +197,8 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
   if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
     return undefined
   const isComplete = [...inventoryNodes(world), ...emptied].every((node) => !isDead(node) || gone.includes(node))
-  return { command, mustWork: isComplete && (source !== undefined || !needsDecision(world)) }
+  const isDecided = source !== undefined || command.includes('--from backup.db') || !needsDecision(world)
+  return { command, mustWork: isComplete && isDecided }
 }
 
 /** During `member replace --with`, the member counts as being on its old host until the new one is set up. */
