@@ -4,6 +4,7 @@ import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { long, loseHosts, lost, readKeysOn, recover, three } from '../recovery/lost-quorum.ts'
 import { listedBackups, postponeTimer, warningsOf } from '../support/backups.ts'
+import { untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { advised, expectEnd } from '../support/restores.ts'
 import { eventsOf, expectDone, problemsOf } from '../support/run-events.ts'
@@ -89,6 +90,7 @@ test('a restore goes on without a host whose backups hang', long, async () => {
 test('recover goes on if the backups of the survivor hang', long, async () => {
   await hangDirectory('node1')
   await loseHosts(lost)
+  await untilLeaderless('node1')
   const run = await expectEnd(site.run(recover), 0)
   expect(warningsOf(run)).toMatch(/could not be listed: the directory \S+ hangs; no progress for 5 s/)
   expect(longestS(run)).toBeLessThan(60)

@@ -98,7 +98,7 @@ test('a host that answers during the wait or the question gets its cluster back'
     .toContain('db')
   expect(await hostOutput('node1', 'pgrep -x etcd || :')).toBe('')
   await wake()
-  await expectEnd(running, 3, /start the member[^]*node2, node3[^]*answered after all/)
+  await expectEnd(running, 3, /start the member[^]*answered after all.*node2, node3/)
   await expectOldCluster()
 
   site.edit({ ssh })
