@@ -25,7 +25,8 @@ function taskLines(tasks: readonly string[], colors: Colors): string[] {
   const items = tasks.flatMap((task, index) =>
     adviceLines([task]).map((line, row) => `  ${row === 0 ? `${index + 1}.` : '  '} ${line}`),
   )
-  return items.length === 0 ? [] : [colors.bold('Left for you to do:'), ...items]
+  const title = colors.bold('Left for you to do:')
+  return items.length > 1 ? [title, ...items] : items.map((item) => `${title} ${item.trimStart()}`)
 }
 
 function heading(code: number, hasChanged: boolean, time: string, colors: Colors): string {

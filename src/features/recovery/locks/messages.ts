@@ -37,7 +37,8 @@ export function lockMessages(decision: LockDecision, before?: LockDecision): Loc
     ...(keepsAll ? [allComeBack] : storedLockMessages(decision)),
     lost.length > 0 && lostLocksWarning(lost.toSorted()),
     facts.stored !== undefined && present?.isComplete === false && locksUnknown,
-    facts.clients,
+    // The question about a serving cluster has this advice too, so repeat it only with the connected clients.
+    (facts.clients.type === 'warning' || !isServing) && facts.clients,
     patroniScopes.length > 0 && patroniWarning(patroni, isServing || present !== undefined),
     recorded.vaultWaitS !== undefined && vaultWarning(recorded.vaultWaitS),
   ]

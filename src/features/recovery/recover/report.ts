@@ -31,8 +31,8 @@ export async function reportRecovery(
   emit({
     type: 'warning',
     message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the old cluster'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
-    next: [restartClientsTask()],
-    task: restartClientsTask(),
+    next: [restartClientsTask(situation.gone)],
+    task: restartClientsTask(situation.gone),
   })
   const { saved, ofGone } = await finishOnController(
     situation,

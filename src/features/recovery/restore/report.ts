@@ -28,8 +28,11 @@ export function warnOfCount({ cluster, emit }: Pick<Session, 'cluster' | 'emit'>
     for (const message of countWarnings(count)) emit({ type: 'warning', message })
 }
 
-export function restartClientsTask(): string {
-  return `restart the clients that watch or cache, such as kube-apiserver and its controllers\nif the members have changed, give all clients the new endpoints: ${suggest`endpoints`}`
+export function restartClientsTask(deadHosts: Situation['gone']): string {
+  const restart = 'restart the clients that watch or cache, such as kube-apiserver and its controllers'
+  return deadHosts.length === 0
+    ? restart
+    : `${restart}\nif the members have changed, give all clients the new endpoints: ${suggest`endpoints`}`
 }
 
 /** Prints what clients and the operator must know about every restored cluster. */

@@ -28,7 +28,7 @@ export async function reportRestore(
   emit({
     type: 'note',
     message: `the cluster has the data of ${source.from}${revisionsText(revision, observed)}`,
-    task: restartClientsTask(),
+    task: restartClientsTask(situation.gone),
   })
   if (!isRaised(revision ?? 0, observed))
     emit({

@@ -7,6 +7,7 @@ import type { Lock } from '#etcd/snapshot/locks.ts'
 import { settleLocks, recordLocks, resumeLocks } from '#features/recovery/locks/confirm.ts'
 import type { LockContext } from '#features/recovery/locks/context.ts'
 import type { RecordedLocks } from '#features/recovery/locks/current.ts'
+import { stepsBeforeRestore } from '#features/recovery/locks/messages.ts'
 import * as presentKeys from '#features/recovery/locks/present.ts'
 import { withFinalLocks } from '#features/recovery/locks/remove.ts'
 import { locksNotRead } from '#features/recovery/locks/stored.ts'
@@ -125,7 +126,7 @@ test('a restore names the present locks that the data lacks, and gives its advic
   })
   const before = await settleLocks(context, file, undefined)
   expect((await settleLocks(context, file, undefined, before)).recorded.vaultWaitS).toBeUndefined()
-  expect(output().match(/notice: [^"]*|a lease or a cache/g)).toEqual([
+  expect(`${output()} ${stepsBeforeRestore(before).join()}`.match(/notice: [^"]*|a lease or a cache/g)).toEqual([
     'notice: /locks/migrate/1, /service/db/members/db1, /service/db/members/db2',
     'a lease or a cache',
   ])
