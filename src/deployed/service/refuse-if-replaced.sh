@@ -42,7 +42,7 @@ find_proof() {
 { read -r seen <"$refusal"; } 2>/dev/null
 if [ "$seen" != "$proof" ]; then
   [ -n "$urls" ] && { ask_peers | find_proof; } 2>/dev/null || exit 0
-  echo "$proof" >"$refusal" && timeout 5 sync "$refusal" "${refusal%/*}"
+  echo "$proof" >"$refusal" && timeout 5 sync -d -- "$refusal" "${refusal%/*}"
 fi
 echo 'etcd-deploy: refusing to start: the cluster of this member was replaced; etcd-deploy status says how to clean up' >&2
 exit 78

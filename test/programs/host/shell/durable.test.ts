@@ -82,8 +82,8 @@ test('no script gives a file to sync without an option, as the uutils would sync
 test('scripts rename and sync only with the functions of durable.sh', () => {
   const ownWays = [
     /^src\/host\/shell\//,
-    // Timers run these without the controller's functions.
-    /\/job\/|catalog\.sh$|defrag-file\.sh$/,
+    // systemd runs these without the controller's functions.
+    /\/job\/|(catalog|defrag-file|refuse-if-replaced)\.sh$/,
     // These move complete files within one file system, or within a directory that is renamed afterwards.
     /(install-and-prove|data-owners|build-data)\.sh$/,
     // This snapshot stays only until it is downloaded.
