@@ -4,6 +4,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hostRecordRules } from '#observe/claim-rules.ts'
 import type { HostValueSchemas } from '#observe/parse/values.ts'
 import { recoverName } from './operation-names.ts'
+import { goneOption } from './restore/options.ts'
 
 const timedName = /^\d{4}-\d\d-\d\dT[\w.:-]{1,200}$/
 const backupName = /^[A-Za-z0-9][\w.:-]{0,210}$/
@@ -15,8 +16,7 @@ const backupName = /^[A-Za-z0-9][\w.:-]{0,210}$/
  */
 export function restorationRecordRules(name: string) {
   return hostRecordRules(argumentsOf, (args) => {
-    const deadHostsOption =
-      args.gone.length > 0 && words`--gone ${[...new Set(args.gone.map((each) => each.name))].join(',')}`
+    const deadHostsOption = goneOption([...new Set(args.gone.map((each) => each.name))])
     if (name === recoverName) return words`recover ${deadHostsOption} --from ${sourceWord(args) ?? 'FILE'}`
     return words`${name.split(' ')} ${args.from ?? 'FILE'} ${deadHostsOption}`
   })

@@ -42,7 +42,12 @@ export function checkMountsInData(
       message: `${path} ${isMounted ? 'is a mount point' : 'can be mounted again at the next boot'}, so the data cannot be ${purge ? 'deleted' : 'renamed'} safely`,
       tried: 'read /proc/mounts, /etc/fstab and the mount units',
       next: [
-        ...(isMounted ? [`copy the files off that mount, on one host at a time; as root on ${name}: ${copyOff}`] : []),
+        ...(isMounted
+          ? [
+              `copy the files off that mount, on one host at a time; as root on ${name}: ${copyOff}`,
+              `or, if that disk has failed and the member is to be replaced, as root on ${name}: systemctl stop ${service}; umount -Rl ${old}`,
+            ]
+          : []),
         ...(isMounted || hasCompleteData(hostCluster, hostState)
           ? []
           : ['if that disk has the data of the member, mount it first, and run the same command again']),

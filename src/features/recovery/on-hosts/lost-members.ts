@@ -1,4 +1,4 @@
-import { suggest, words } from '#base/suggest.ts'
+import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
@@ -10,6 +10,7 @@ import type { ObserveContext } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { ClusterRecords } from '#pki/cluster-records.ts'
+import { goneOption } from '../restore/options.ts'
 import type { Restoration } from '../restore/recorded.ts'
 
 type Store = { records: Pick<ClusterRecords, 'formed'> } | undefined
@@ -93,7 +94,7 @@ function canRegainQuorum(members: readonly KnownMember[], lost: readonly NodeNam
 export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState): Problem[] {
   if (lost.length === 0) return []
   const unreachable = lost.filter((name) => reached(observed, name) === undefined)
-  const recover = suggest`recover ${unreachable.length > 0 && words`--gone ${unreachable.join(',')}`}`
+  const recover = suggest`recover ${goneOption(unreachable)}`
   return refusal({
     code: 'restored-member-lost',
     message:

@@ -5,7 +5,7 @@ import { lockContext } from '../locks/context.ts'
 import { recoverName } from '../operation-names.ts'
 import { buildNewData } from '../prepare/ahead.ts'
 import { abortRestore } from '../restore/abort.ts'
-import { deadNodes } from '../restore/observe.ts'
+import { readDeadMembers } from '../restore/observe.ts'
 import { namedDeadHosts } from '../restore/options.ts'
 import { resumeRestore } from '../restore/resume.ts'
 import { requireStillDead } from '../restore/still-dead.ts'
@@ -32,7 +32,7 @@ export function recover(options: RecoverOptions): Promise<ExitCode> {
   // At a terminal, ask after 5 s whether the silent hosts are dead, instead of waiting for their full time-out.
   const isImpatient = named.length === 0 && process.stdin.isTTY
   return withSession(
-    { command: recoverName, dead: (local) => deadNodes(local, named), isImpatient },
+    { command: recoverName, dead: (local) => readDeadMembers(local, named), isImpatient },
     options,
     (session, reconnect, connected) =>
       keepingLocks(session, () =>

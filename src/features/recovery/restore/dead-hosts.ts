@@ -1,5 +1,4 @@
 import { HostSilent, refusedError, usageError } from '#base/errors.ts'
-import { words, type Suggestion } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import { quorumOf } from '#etcd/quorum.ts'
@@ -43,11 +42,6 @@ export function checkDeadHosts(situation: Situation, named: readonly string[]): 
 /** Once the old data is given up, a host that an earlier run has declared dead must not hold up the new cluster. */
 export function hostsToProveDead({ settled, gone, missing }: Situation): RecordedMember[] {
   return settled === undefined ? gone : missing
-}
-
-/** The part of a command line that confirms these dead hosts. */
-export function goneOption(names: readonly string[]): Suggestion {
-  return names.length === 0 ? [] : words`--gone ${names.join(',')}`
 }
 
 /**

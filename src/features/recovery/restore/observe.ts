@@ -50,7 +50,10 @@ export async function observeForRestore(
  * The nodes in `--gone` that are recorded members, whose login need not be awaited. A new host may have the name of a
  * dead member, and must get the full time.
  */
-export async function deadNodes({ cluster, state }: LocalCluster, goneHosts: readonly string[]): Promise<string[]> {
+export async function readDeadMembers(
+  { cluster, state }: LocalCluster,
+  goneHosts: readonly string[],
+): Promise<string[]> {
   if (goneHosts.length === 0) return []
   const members = (await state.openPki())?.records.formed?.members ?? []
   return namesOf(cluster.nodes.filter((node) => goneHosts.includes(node.name) && isAmong(members, node)))

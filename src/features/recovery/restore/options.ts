@@ -1,3 +1,4 @@
+import { words, type Suggestion } from '#base/suggest.ts'
 import type { OperationOptions } from '#session/operation/run.ts'
 
 /** The options that `recover` and `snapshot restore` share. */
@@ -16,4 +17,9 @@ export function namedDeadHosts({ gone = '' }: { gone?: string }): string[] {
     .split(',')
     .map((name) => name.trim())
     .filter((name) => name !== '')
+}
+
+/** The part of a command line that confirms these dead hosts. */
+export function goneOption(names: readonly string[]): Suggestion {
+  return names.length === 0 ? [] : words`--gone ${names.join(',')}`
 }

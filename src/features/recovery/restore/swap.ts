@@ -92,9 +92,10 @@ export async function swapAndStart(
 
 /**
  * Stops and disables all members, then renames `member` to `member.DATE` on each host, and then records the end of the
- * cluster in `pki/`. A crash in between, also between the renames of the data and of a separate WAL directory, leaves the record, and the old data under one of the two names; `restoreState`
- * tells what the next run does then. Once `pki/` has the end, this does nothing more, so that a resumed run cannot shut
- * down the new cluster. Returns the state of the hosts if it has ended the old cluster.
+ * cluster in `pki/`. A crash in between, also between the renames of the data and of a separate WAL directory, leaves
+ * the record, and the old data under one of the two names; `restoreState` tells what the next run does then. Once `pki/`
+ * has the end, this does nothing more, so that a resumed run cannot shut down the new cluster. Returns the state of the
+ * hosts if it has ended the old cluster.
  */
 async function giveUpOldCluster(
   { session, observed }: Situation,
