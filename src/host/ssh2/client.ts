@@ -15,7 +15,7 @@ import type { ConfirmHostKey, KnownHostsTarget } from '../known-hosts/host-key.t
 import { hostKeyCheck } from '../known-hosts/host-key.ts'
 import { deadline } from '../shell/deadline.ts'
 import type { SshdConnection } from '../ssh-config/reach.ts'
-import { handshake } from './handshake.ts'
+import { handshake, type Dropped } from './handshake.ts'
 import { nextSession, type NextSession } from './next-session.ts'
 import type { Sessions } from './sessions.ts'
 import { sessions } from './sessions.ts'
@@ -62,8 +62,7 @@ export async function openClient(
     silent(name, target, options.timeoutMs, hostKey !== undefined),
   )
   const signal = AbortSignal.any([options.signal, loginDeadline.signal])
-  // Returns 'dropped' if sshd has closed the connection before it sent its version, so that a new attempt may succeed.
-  const logInOn = async (socket: Duplex): Promise<SshClient | 'dropped'> => {
+  const logInOn = async (socket: Duplex): Promise<SshClient | Dropped> => {
     const { confirmHostKey: confirm, askPerson: ask, tries, past } = options
     // `whileAsking` pauses the deadline while the login waits for the user, or for another host to try the password
     // first.
@@ -93,17 +92,16 @@ export async function openClient(
       const { socket, stderr } = await reachHost(signal)
       // Without a listener, a reset before the handshake would end the process.
       socket.on('error', () => {})
-      try {
-        const outcome = await logInOn(socket)
-        if (outcome !== 'dropped') return loggedInClient(target, outcome, socket, hostKey)
-      } catch (error) {
+      const outcome = await logInOn(socket).catch((error: unknown) => {
         // An open socket or a running ProxyCommand would keep the process from exiting.
         socket.destroy()
         throw error
-      }
+      })
+      if (typeof outcome !== 'string') return loggedInClient(target, outcome, socket, hostKey)
       socket.destroy()
       // sshd drops new connections at random during many simultaneous logins (MaxStartups)
-      if (attempt === dropsTolerated) throw dropped(name, where, stderr?.())
+      if (attempt === dropsTolerated)
+        throw outcome === 'dropped' ? dropped(name, where, stderr?.()) : penalised(name, where)
       // Wait longer each time, and at random, so that the logins spread out.
       await sleep(attempt * 200 + Math.random() * 300, undefined, { signal })
     }
@@ -159,5 +157,21 @@ export function dropped(name: string, where: string, stderr: string | undefined)
     tried: `SSH to ${where} ${dropsTolerated} times`,
     ...(stderr === undefined || stderr === '' ? {} : { answered: stderr }),
     next: 'see MaxStartups and PerSourcePenalties in the host’s sshd_config, sshd’s log, and whether this is an SSH port',
+  })
+}
+
+/** A penalty lasts 15 s to 10 minutes, unless PerSourcePenalties sets other times. */
+function penalised(name: string, where: string): DeployError {
+  return new DeployError({
+    host: name,
+    code: 'ssh-penalised',
+    message:
+      'sshd refuses this controller for now, after failed logins (PerSourcePenalties) or too many at once (MaxStartups)',
+    tried: `SSH to ${where} ${dropsTolerated} times`,
+    answered: 'Not allowed at this time',
+    next: [
+      'wait 15 seconds, or up to 10 minutes after many failed logins, then run the same command again',
+      'if it happens again, sshd’s log names the limit: add the controller to PerSourcePenaltyExemptList, or raise MaxStartups',
+    ],
   })
 }

@@ -11,7 +11,13 @@ import type { HostKeyCheck } from '../known-hosts/host-key.ts'
 import { saveRoundTrips, writeWholePackets } from './internals.ts'
 
 /**
- * Checks the host key and logs in on a new connection. Returns 'dropped' if sshd closed it before its first line.
+ * sshd has closed the connection before it sent its version. Since OpenSSH 9.8, it says "Not allowed at this time"
+ * first, both for too many logins at once (MaxStartups) and after failed ones (PerSourcePenalties).
+ */
+export type Dropped = 'dropped' | 'not allowed'
+
+/**
+ * Checks the host key and logs in on a new connection.
  * `authentication` supplies the keys and passwords to try, and must be told with `over` whether the login has
  * succeeded. `name` (the host's name) and `where` (as in "10.0.0.1, port 22,") are for error messages.
  */
@@ -23,9 +29,9 @@ export async function handshake(
   name: string,
   where: string,
   signal: AbortSignal,
-): Promise<SshClient | 'dropped'> {
+): Promise<SshClient | Dropped> {
   const client = new ssh2.Client()
-  const { promise, resolve, reject } = Promise.withResolvers<SshClient | 'dropped'>()
+  const { promise, resolve, reject } = Promise.withResolvers<SshClient | Dropped>()
   let hasExchangedKeys = false
   let trustedKey: Buffer | undefined
   let hungUp = false
@@ -49,8 +55,7 @@ export async function handshake(
     if (error.level === 'client-authentication') failLogin()
     // A numeric code means that sshd sent a reason, for example after too many keys
     else if (hasExchangedKeys && typeof error.code === 'number') failLogin(error.message)
-    else if (!hasExchangedKeys && firstLine.startsWith('Not allowed at this time'))
-      reject(penalised(name, where, firstLine))
+    else if (!hasExchangedKeys && firstLine.startsWith('Not allowed at this time')) resolve('not allowed')
     else if (!hasExchangedKeys && (hungUp || error.code === 'ECONNRESET')) resolve('dropped')
     else reject(brokenHandshake(name, where, error))
   })
@@ -98,7 +103,7 @@ export async function handshake(
   socket.once('data', (bytes: Buffer) => (firstLine = bytes.toString('latin1', 0, 100)))
   try {
     const outcome = await promise
-    authentication.over(outcome !== 'dropped')
+    authentication.over(typeof outcome !== 'string')
     return outcome
   } catch (error) {
     authentication.over(false)
@@ -115,24 +120,6 @@ const withoutCurve25519: NonNullable<Algorithms['kex']> = {
   prepend: [],
   // The types of ssh2 lack regular expressions, which it accepts here.
   remove: [/25519/] as unknown as KexAlgorithm[],
-}
-
-/**
- * After failed logins, OpenSSH 9.8 and later refuses a client for 15 s to 10 minutes, unless PerSourcePenalties sets
- * other times.
- */
-function penalised(name: string, where: string, answered: string): DeployError {
-  return new DeployError({
-    host: name,
-    code: 'ssh-penalised',
-    message: 'sshd refuses this controller for some time, because earlier logins failed (PerSourcePenalties)',
-    tried: `SSH to ${where.replace(/,$/, '')}`,
-    answered: answered.trim(),
-    next: [
-      'wait 15 seconds, or up to 10 minutes after many failed logins, then run the same command again',
-      'if it happens again, add the controller to PerSourcePenaltyExemptList in the host’s sshd_config',
-    ],
-  })
 }
 
 function passwordExpired(name: string, user: string): DeployError {

@@ -9,7 +9,9 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import type { DeployError } from '#base/errors.ts'
 import { connect } from '#host/connect.ts'
+import { dropsTolerated } from '#host/ssh2/client.ts'
 import type { SshTarget } from '#inventory/model.ts'
+import { skipSleeps } from '../../../clock.ts'
 import { hostKey } from '../ssh-server.ts'
 import { sshTarget } from '../target.ts'
 
@@ -33,6 +35,7 @@ async function failure(
 }
 
 test('a penalty of sshd for earlier failed logins is named, with the time to wait', async () => {
+  skipSleeps()
   let connections = 0
   const error = await failure(
     createServer((socket) => {
@@ -42,7 +45,21 @@ test('a penalty of sshd for earlier failed logins is named, with the time to wai
   )
   expect(error.message).toContain('PerSourcePenalties')
   expect(error.next[0]).toContain('wait 15 seconds')
-  expect(connections).toBe(1)
+  expect(connections).toBe(dropsTolerated)
+})
+
+test('a connection that MaxStartups drops with the words of a penalty is tried again', async () => {
+  skipSleeps()
+  const sshd = new ssh2.Server({ hostKeys: [hostKey().private] })
+  sshd.on('connection', (client) => client.on('error', () => {}).on('authentication', (login) => login.reject()))
+  let connections = 0
+  const error = await failure(
+    createServer((socket) => {
+      if (++connections > 2) sshd.injectSocket(socket)
+      else socket.on('error', () => {}).end('Not allowed at this time\r\n')
+    }),
+  )
+  expect([connections, error.code]).toEqual([3, 'ssh-login-failed'])
 })
 
 test('a server without common algorithms needs the ssh program', async () => {
