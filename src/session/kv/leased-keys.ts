@@ -1,5 +1,6 @@
 import { inParallel } from '#base/in-parallel.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
+import { failedWith } from '#etcd/kv/errors.ts'
 import { allKeys } from '#etcd/kv/model.ts'
 import { lockOf, maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
 
@@ -19,15 +20,21 @@ const maxSingleRequests = 200
 const parallelTransactions = 4
 
 /**
- * Reads the named keys. A few keys get one request each, because etcd 3.4 refuses every transaction while it is above
- * its quota. Many keys are read in transactions.
+ * Reads the named keys: a few with one request each, and many in transactions. Above its quota, etcd before 3.5.7
+ * refuses even a transaction that only reads.
  */
 export async function readNamedKeys({ kv, batchSize }: KeyReader, names: Iterable<string>): Promise<Lock[]> {
   const keys = [...new Set(names)].map(latin1KeyBytes)
-  if (keys.length <= maxSingleRequests)
-    return (await inParallel(keys, (key) => kv.range({ key }))).flatMap(({ kvs }) => kvs.map(lockOf))
+  const readEach = async (): Promise<Lock[]> =>
+    (await inParallel(keys, (key) => kv.range({ key }))).flatMap(({ kvs }) => kvs.map(lockOf))
+  if (keys.length <= maxSingleRequests) return readEach()
   const batches = Map.groupBy(keys, (_, index) => Math.floor(index / batchSize)).values()
-  return (await inParallel(batches, (batch) => kv.getAll(batch), parallelTransactions)).flat().map(lockOf)
+  try {
+    return (await inParallel(batches, (batch) => kv.getAll(batch), parallelTransactions)).flat().map(lockOf)
+  } catch (error) {
+    if (!failedWith(error, 'no-space')) throw error
+    return readEach()
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 
+import { KvError } from '#etcd/kv/errors.ts'
 import type { Write } from '#etcd/kv/model.ts'
 import { listLockedKeys, readNamedKeys } from '#session/kv/leased-keys.ts'
 import { someReleases, startEtcd } from '../etcd/kv/local-etcd.ts'
@@ -30,5 +31,13 @@ test.skipIf(someReleases.length === 0).each(someReleases)(
     const expected = Array.from({ length: 500 }, (_, index) => `key${index + 1} holder ${index + 1}`)
     expect(new Set(locks.map(({ key, value, lease }) => `${key} ${value} ${lease}`))).toEqual(new Set(expected))
     expect(requests.reduce((sum, { mock }) => sum + mock.calls.length, 0)).toBeLessThan(15)
+
+    // This is how 3.5.6 answers above its quota.
+    const answered = 'etcdserver: mvcc: database space exceeded'
+    vi.spyOn(kv, 'getAll').mockRejectedValue(
+      new KvError({ host: 'local', tried: 'read keys', reason: 'no-space', answered }),
+    )
+    const names = locks.map(({ key }) => key)
+    expect(await readNamedKeys(reader, names)).toEqual(locks)
   },
 )
