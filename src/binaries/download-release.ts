@@ -69,6 +69,8 @@ async function fetchExpectedSums(
   const sums = await web.text(url, { absenceIsFine: pinned !== undefined })
   if (sums === undefined) return expected
   const sum = checksumInList(sums, file)
+  // etcd has published lists that lack some of their files.
+  if (sum === undefined && pinned !== undefined) return expected
   if (sum === undefined)
     throw new DeployError({
       message: `SHA256SUMS does not name ${file}`,
@@ -76,6 +78,7 @@ async function fetchExpectedSums(
       answered: sums,
       next: [
         'Check the version and the architecture; `etcd-deploy` needs the SHA256SUMS of the same release.',
+        `If the list is incomplete, name the checksum yourself: binaries: { mirror: '…', sha256: '…' }`,
         ...(sums.trimStart().startsWith('<')
           ? ['Open the URL in a browser on this machine: a proxy or login portal answered instead of the server.']
           : []),

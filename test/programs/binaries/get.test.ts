@@ -131,9 +131,13 @@ describe('a release from a mirror', () => {
     await get(mirror(origin), cache)
   })
 
-  test('is refused if SHA256SUMS does not list the tarball', async () => {
-    const { origin } = await serveFiles({ [path]: release(version), [sumsPath]: `${'0'.repeat(64)}  other.tar.gz\n` })
-    expect((await failure(get(mirror(origin), await temporaryFolder()))).message).toContain(`does not name ${file}`)
+  test('needs `sha256` if SHA256SUMS does not list the tarball', async () => {
+    const tarball = release(version)
+    const { origin } = await serveFiles({ [path]: tarball, [sumsPath]: `${'0'.repeat(64)}  other.tar.gz\n` })
+    const cache = await temporaryFolder()
+    expect((await failure(get(mirror(origin), cache))).message).toContain(`does not name ${file}`)
+    expect(await failure(get(mirror(origin, 'a'.repeat(64)), cache))).toMatchObject({ code: 'checksum-mismatch' })
+    await get(mirror(origin, sha256(tarball)), cache)
   })
 
   test('is refused if the server sends a web page instead of SHA256SUMS', async () => {
