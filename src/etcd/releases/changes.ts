@@ -19,6 +19,9 @@ export const readyzFailsOnLearnersSince = '3.5.19'
  */
 export const storedMembersCurrentSince = '3.5.26'
 
+/** These releases store no promotion and no later name in the database: an added member stays nameless there. */
+export const storesNoPromotions = { since: '3.5.1', fixed: '3.5.20' }
+
 /** The configuration file has the keys `allowed-cn` and `allowed-hostname`. */
 export const allowedNamesInFileSince = '3.5.14'
 

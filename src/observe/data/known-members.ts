@@ -6,7 +6,7 @@ import type { ObserveContext } from '../hosts.ts'
 import { matchMembers } from '../match-members.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ObservedState } from '../state.ts'
-import { storedMemberList } from './stored-member-list.ts'
+import { keepsMembersAsAdded, storedMemberList } from './stored-member-list.ts'
 
 /** An entry of etcd's member list, with the node of the inventory to which it belongs. */
 export interface KnownMember extends MemberEntry {
@@ -27,7 +27,8 @@ export async function membersWithoutQuorum(
   const { cluster } = context
   if (reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))) return undefined
   const listed = memberList(observed)
-  const members = withNodes(cluster, listed ?? (await storedMemberList(context, observed)), observed)
+  const hasNames = listed !== undefined || !keepsMembersAsAdded(cluster.version)
+  const members = withNodes(cluster, listed ?? (await storedMemberList(context, observed)), observed, hasNames)
   // The database of an older etcd can list members that were removed long ago. Such a list is returned only if it shows
   // a voter that has never started.
   const isCurrent = listed !== undefined || atLeast(cluster.version, storedMembersCurrentSince)
@@ -39,7 +40,13 @@ export function unstartedVoters(members: readonly KnownMember[] = []): KnownMemb
   return members.filter(({ hasNeverStarted, isLearner }) => hasNeverStarted && !isLearner)
 }
 
-function withNodes(cluster: Cluster, members: readonly MemberEntry[], observed: ObservedState): KnownMember[] {
+/** Without `hasNames`, an empty name says nothing, so only a node's host can tell that its member has never started. */
+function withNodes(
+  cluster: Cluster,
+  members: readonly MemberEntry[],
+  observed: ObservedState,
+  hasNames: boolean,
+): KnownMember[] {
   const idOn = (host: NodeName): string => {
     const hostState = reached(observed, host)
     return hostState?.etcd?.status?.memberId ?? hostState?.logIds?.memberId ?? ''
@@ -48,6 +55,8 @@ function withNodes(cluster: Cluster, members: readonly MemberEntry[], observed: 
   return matchMembers(cluster, members, ids).map((match) => {
     const { member } = match
     const node = match.kind === 'matched' ? match.node.name : [...ids].find(([, id]) => id === member.id)?.[0]
-    return { ...member, node, hasNeverStarted: member.name === '' && ![...ids.values()].includes(member.id) }
+    const isUnknown = !hasNames && node !== undefined && reached(observed, node) === undefined
+    const hasNeverStarted = member.name === '' && !isUnknown && ![...ids.values()].includes(member.id)
+    return { ...member, node, hasNeverStarted }
   })
 }

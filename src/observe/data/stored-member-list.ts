@@ -1,4 +1,6 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
+import { storesNoPromotions } from '#etcd/releases/changes.ts'
+import { atLeast } from '#etcd/releases/versions.ts'
 import type { StoredMembers } from '#etcd/snapshot/stored-members.ts'
 import type { Connection } from '#host/host.ts'
 import type { NodeName } from '#inventory/model.ts'
@@ -35,13 +37,18 @@ export async function readStoredLists(context: Context, observed: ObservedState)
   if (stopped.length === 0 || all.length === 1) return new Map()
   const lists = (all.some(([, hostState]) => isHealthy(hostState)) ? stopped : all).map(async ([host, hostState]) => {
     const stored = await readMembers(context, host, hostState)
-    return [host, stored && listOf(stored)] as const
+    return [host, stored && listOf(stored, context.cluster.version)] as const
   })
   return new Map(await Promise.all(lists))
 }
 
 export function withStoredLists(observed: ObservedState, lists: StoredLists): ObservedState {
   return [...lists].reduce((state, [host, storedList]) => withHost(state, host, () => ({ storedList })), observed)
+}
+
+/** Whether the database shows each member as it was added. Neither a learner nor an empty name then means anything. */
+export function keepsMembersAsAdded(version: string): boolean {
+  return atLeast(version, storesNoPromotions.since) && !atLeast(version, storesNoPromotions.fixed)
 }
 
 /**
@@ -60,9 +67,9 @@ function hostsWithData({ cluster }: Context, observed: ObservedState): [NodeName
  * Keeps the IDs of the voters and of the removed members. The databases of older releases can list a current member as
  * removed too, so an ID in both lists counts as current.
  */
-function listOf({ members, removed }: StoredMembers): StoredList {
+function listOf({ members, removed }: StoredMembers, version: string): StoredList {
   return {
-    voters: members.filter(({ isLearner }) => !isLearner).map(({ id }) => id),
+    voters: members.filter(({ isLearner }) => !isLearner || keepsMembersAsAdded(version)).map(({ id }) => id),
     removed: removed.filter((id) => members.every((member) => member.id !== id)),
   }
 }
