@@ -65,7 +65,9 @@ jobs:
         with:
           name: packages
       - run: sha256sum --check SHA256SUMS
+      # In a private repository, GitHub offers attestations only with Enterprise Cloud.
       - uses: actions/attest-build-provenance@v3
+        if: ${{ !github.event.repository.private }}
         with:
           subject-path: '*'
       - name: Create a draft of the release
