@@ -37,9 +37,12 @@ afterAll(async () => {
 describe.each(
   cases([newestRelease], [labRelease['3.3'], labRelease['3.4'], '3.5.16', labRelease['3.5'], usualRelease]),
 )('etcd %s', (version) => {
+  let goMinor = 0
+
   beforeAll(async () => {
     mkdirSync(join(folder, version))
     await mustRun('tar', ['-C', join(folder, version), '--strip-components=1', '-xzf', await fetchTarball(version)])
+    goMinor = Number(/Go Version: go1\.(\d+)/.exec(await mustRun(join(folder, version, 'etcd'), ['--version']))?.[1])
   })
 
   test.each(verdictCases)('%s is %s', async (name, verdict, make) => {
@@ -48,8 +51,8 @@ describe.each(
     const rejections = rejectionsOf({ ...leaf!, usages: ['clientAuth'] }, authorities)
     const isAccepted = await accepts(version, path)
     if (rejections.length === 0) expect(isAccepted).toBe(true)
-    if (version === newestRelease)
-      expect([isAccepted, rejections.length === 0]).toEqual([verdict !== 'bad', verdict === 'good'])
+    const isBad = verdict === 'bad' || (verdict === 'bad before Go 1.27' && goMinor < 27)
+    if (version === newestRelease) expect([isAccepted, rejections.length === 0]).toEqual([!isBad, verdict === 'good'])
     // A cluster that runs with such a certificate must get new ones. No release took these two, and members trust no CA above the issuer.
     if (isAccepted && authorities.length === 1 && !['ECDSA with SHA-1', 'an extension twice'].includes(name))
       expect(rejections.filter(({ flaw }) => flaw === undefined)).toEqual([])

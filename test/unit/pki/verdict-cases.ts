@@ -5,7 +5,7 @@ import { algorithm, craft, craftCa, ecKey, extension, hex, nameOf, pssSignature,
 import type { Crafted, Parts } from './crafted.ts'
 
 /** `good`: every etcd accepts it. `bad`: the newest one rejects it. `cautious`: only the check does, for other releases or by its own rule. */
-type Verdict = 'good' | 'bad' | 'cautious'
+type Verdict = 'good' | 'bad' | 'bad before Go 1.27' | 'cautious'
 
 /** A client's certificate, and then its CAs. etcd trusts the last one. */
 export type Path = [leaf: Crafted, ...authorities: Crafted[]]
@@ -73,7 +73,7 @@ export const verdictCases: [name: string, Verdict, () => Path][] = [
   ['a PrintableString with an asterisk', 'good', () => leaf(named(0x13, '*.a & b'))],
   ['a PrintableString with an underscore', 'bad', () => leaf(named(0x13, 'my_app'))],
   ['a BMPString', 'good', () => leaf(named(0x1e, '\0a\0\xe9'))],
-  ['a UniversalString', 'bad', () => leaf(named(0x1c, '\0\0\0a'))],
+  ['a UniversalString', 'bad before Go 1.27', () => leaf(named(0x1c, '\0\0\0a'))],
   ['an IA5String with an accent', 'bad', () => leaf(named(0x16, 'caf\xe9'))],
 
   ['usual extensions', 'good', () => having(keyId(), issuers(), policies('1.2.3', '1.2.4'), pointNamed(encodeDer(0xa0, uri('ldap:///CN=a b'))))],
