@@ -184,7 +184,8 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
   // `recover` asks whether the dead hosts cannot start again. Without a terminal, `--gone` is the answer.
   const known = [...inventoryNodes(world), ...emptied, ...world.etcd.members.map(({ name }) => name)]
   const dead = [...new Set(known.filter(isDead))].toSorted()
-  const isUnanswered = goneIn(advised).length === 0 && dead.length > 0 && advised !== finishCommand(world)
+  const isRerun = advised === finishCommand(world) && !needsDecision(world)
+  const isUnanswered = goneIn(advised).length === 0 && dead.length > 0 && !isRerun
   const command = isUnanswered ? advised.replace(/^recover/, `recover --gone ${dead.join(',')}`) : advised
   const gone = goneIn(command)
   const isWanted = command.startsWith('recover') ? endsCluster(world, command) : command.includes('backup.db')
