@@ -122,12 +122,15 @@ export class DueCertificates {
    *   selects (`rotate-certs`), or without `renewal` the old ones, if this run renews them (`up`).
    */
   needed(store: PkiStore, observed: ObservedState, cluster = this.#cluster): NamedRequest[] {
-    const { renewal, replacesRevoked } = this.#options
+    const { renewal, replacesRevoked, joins } = this.#options
     const hosts = new Map(reachedHosts(observed))
     // Addresses that a certificate may contain or lack, such as a floating one.
     const mayName = new Set(unsettledAddresses(cluster, hosts))
     const now = new Date(hostsClockMs(observed, Date.now(), cluster.tls.leafDays))
-    const installedSerials = new Set([...hosts.values()].flatMap((host) => heldSerials(cluster, host)))
+    // What a joining host has is left from an earlier member.
+    const installedSerials = new Set(
+      [...hosts].flatMap(([name, host]) => (name === joins ? [] : heldSerials(cluster, host))),
+    )
     // The user has asked for new certificates, whatever the age of the present ones.
     const isForcedRenewal = renewal !== undefined && renewal.withinDays === undefined && renewal.lastThird !== true
     // A host that lacks an admin certificate of its own can go on using the one that all hosts share.

@@ -71,4 +71,6 @@ test('up replaces a revoked certificate of a member, with which it could not con
   expect(pki.certificates.due(store, observed)).toMatchObject([{ name: 'node2', kind: 'peer' }])
   const up = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, replacesRevoked: true })
   expect(up.certificates.due(store, holding).map(({ name, kind }) => `${name} ${kind}`)).toEqual(['node2 peer'])
+  const add = new ClusterPki({ cluster: of, state: openState(of), emit: () => {}, joins: 'node2' })
+  expect(add.certificates.due(store, holding)).toMatchObject([{ name: 'node2', kind: 'peer' }])
 })
