@@ -1,6 +1,7 @@
 import { diagnoseFailedStart, type Diagnosis } from '#deployed/service/diagnosis.ts'
 import type { EndpointStatus, MemberEntry } from '#etcd/etcdctl-output.ts'
 import type { MemberMetrics } from '#etcd/metrics.ts'
+import { quorumOf } from '#etcd/quorum.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -8,7 +9,15 @@ import { runsOnDeletedData } from '#observe/data/member-data.ts'
 import { targetProblems } from '#observe/identity.ts'
 import type { MemberMatch } from '#observe/match-members.ts'
 import { hasLostData } from '#observe/member-state.ts'
-import { hasQuorum, isHealthy, matchedMembers, memberHost, memberOfNode, voterName } from '#observe/members.ts'
+import {
+  hasQuorum,
+  isHealthy,
+  isLeaderless,
+  matchedMembers,
+  memberHost,
+  memberOfNode,
+  voterName,
+} from '#observe/members.ts'
 import { reachedHosts, type ObservedHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { lostDataRepairText } from '#preflight/data/replacement.ts'
 import { unreachableHostAdvice } from '#preflight/lost-host.ts'
@@ -117,12 +126,16 @@ function memberReading(
   // Too few voters may seem healthy only because their hosts are unreachable. If one member is healthy, a quorum does
   // exist, so leave open whether this member can be replaced.
   const isUncertain = !canBeReplaced && reachedHosts(observed).some(([, hostState]) => isHealthy(hostState))
+  // A member that has started, and is left with too few peers, needs no other cause: its journal may have an old one.
+  const running = reachedHosts(observed).filter(([, { process }]) => process !== undefined)
+  const isLeftAlone =
+    host?.unit.active === 'active' && isLeaderless(host) && running.length < quorumOf(cluster.nodes.length)
   return {
     ...member,
     isNoMemberYet: recordedVoters?.includes(member.name) === false,
     host,
     hasDeletedData: host !== undefined && runsOnDeletedData(clusterOn(cluster, member.name), host),
-    diagnosis: diagnoseFailedStart(journals?.get(member.name) ?? '', {
+    diagnosis: diagnoseFailedStart(isLeftAlone ? '' : (journals?.get(member.name) ?? ''), {
       name: member.name,
       canBeReplaced: isUncertain ? undefined : canBeReplaced,
     }),

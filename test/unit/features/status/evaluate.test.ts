@@ -362,6 +362,13 @@ test('a member that was stopped on purpose keeps its own advice, whatever its jo
   expect(troubleOf(stopped(three, 'node2')), 'without its data').toBe('it does not run')
 })
 
+test('a member whose peers are gone is not blamed for an old line in its journal', () => {
+  const journals = new Map([['node2', 'rejected connection: certificate serial 4f1c revoked']])
+  const node2 = answers('node2', { healthy: false, status: undefined, lacksLeader: true })
+  expect(member(reading({ node1: away, node2, node3: away }, { journals }), 'node2').trouble).toMatch(/lost its peers/)
+  expect(member(reading({ node2 }, { journals }), 'node2').trouble).toMatch(/revoked/)
+})
+
 test('status advises to restart a member that hangs, but not one that waits for the others to return', () => {
   const silent = answers('node2', { healthy: false, status: undefined })
   expect(member(reading({ node2: silent }), 'node2').next).toEqual(['etcd-deploy restart --on node2'])
