@@ -3,6 +3,7 @@ import {
   formerMembers,
   withAbandoned,
   withClosed,
+  withFormerMembers,
   withBootstrap,
   withRemovedHost,
   withRecordedMembers,
@@ -133,6 +134,11 @@ export class ClusterRecords {
    */
   async close(closedAt: Date, running?: readonly RecordedMember[]): Promise<void> {
     await this.#changeState((state) => withClosed(state, closedAt.toISOString(), running))
+  }
+
+  /** Remembers the hosts of an ended cluster that were lost after its end, before they were cleaned up. */
+  async rememberLost(clusterId: string, members: readonly RecordedMember[]): Promise<void> {
+    await this.#changeState((state) => withFormerMembers(state, clusterId, members))
   }
 
   /** Adds a cluster that a restore has given up to `closed`. Its `members` are those that may still run. */

@@ -216,6 +216,19 @@ export function withClosed(
   return { ...rest, closed: [...state.closed, closed] }
 }
 
+/** Adds members to an ended cluster, unless they are known as former members. Returns undefined if all are. */
+export function withFormerMembers(
+  state: State,
+  clusterId: string,
+  members: readonly RecordedMember[],
+): State | undefined {
+  const added = members.filter((member) => !formerMembers(state).some((known) => hasSamePeerAddress(known, member)))
+  const ended = state.closed.findLast((cluster) => cluster.clusterId === clusterId)
+  if (ended === undefined || added.length === 0) return undefined
+  const withAdded = { ...ended, members: [...(ended.members ?? []), ...added] }
+  return { ...state, closed: state.closed.map((cluster) => (cluster === ended ? withAdded : cluster)) }
+}
+
 /** Like `withClosed`, for a cluster that was given up during its bootstrap, so that `pki/` may not know it yet. */
 export function withAbandoned(state: State, abandoned: State['closed'][number]): State | undefined {
   if (state.formed?.clusterId === abandoned.clusterId) return withClosed(state, abandoned.closedAt, abandoned.members)

@@ -99,5 +99,6 @@ function nameWithTime({ name, time }: BackupJson): string {
 }
 
 function contentsOf({ revision, keys }: BackupJson): string {
+  if (!revision && keys === null) return 'without an .info file'
   return `revision ${revision || 'unknown'}, ${keys === null ? 'unknown keys' : countText(keys, 'key')}`
 }

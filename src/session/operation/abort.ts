@@ -25,7 +25,7 @@ export interface Cancellation {
   /** Further probes that show what the operation has changed. */
   probes?: readonly ProbeOf[]
   /** Reverts what the operation has written on the controller: the inventory, `pki/`. */
-  undo(operation: OperationRecord): Promise<void>
+  undo(operation: OperationRecord, observed: ObservedState): Promise<void>
   /**
    * An operation can take the place of another unfinished one, as `member remove` does with the `member add` of the
    * same node. This returns the record of that other operation, which the cancellation brings back.
@@ -88,7 +88,7 @@ export async function abortOperation(
         message: `${cluster.file} was not edited, because only hosts claim the previous values: ${verdict.lacks.join('; ')}`,
         next: ['if it has the new values, restore the previous ones by hand'],
       })
-    else await undo({ ...operation, ...verdict })
+    else await undo({ ...operation, ...verdict }, observed)
     // `withdrawRecord` puts the `suspended` record in the place of the cancelled one.
     const suspended = replaced?.(operation)
     const cancelled = { ...operation, ...(suspended && { suspended }) }

@@ -51,7 +51,7 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
     const { path, sizeBytes } = currentFile
     emit({
       type: 'note',
-      message: `the cluster is complete, and other commands may run; this run only saves a copy of the restored data, which Ctrl-C would leave in ${path} on ${host}`,
+      message: `the cluster is complete, and other commands may run; this run only downloads ${path} from ${host}, where it stays after Ctrl-C`,
     })
     const remote = { path, sizeBytes, what: `fetch a copy from ${host}`, ...(inode && { addsChecksum: true as const }) }
     await downloadFile(session, hostOf(connections, host), { ...remote, replaces: true }, to)

@@ -1,9 +1,11 @@
 import type { ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { returnToInventory } from '#editing/remove-nodes.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { abortOperation } from '#session/operation/abort.ts'
 import { finishLine, type RecordedOperation } from '#session/operation/recorded.ts'
 import type { Session } from '#session/session.ts'
+import { runs } from '#steps/stop.ts'
 import { removeUploadsUnderLock } from '../on-hosts/upload.ts'
 import { restorationOf } from './recorded.ts'
 import { restoreEvidence, restoreState, type OldData } from './state.ts'
@@ -16,14 +18,29 @@ export function abortRestore(session: Session, name: string): Promise<ExitCode> 
     { name, confirmClaim: () => ({}) },
     {
       replaced: (record) => restorationOf(record).replaced,
-      undo: async (record) => {
+      undo: async (record, observed) => {
         const { gone, edit } = restorationOf(record)
         await removeUploadsUnderLock(session)
         await returnToInventory(session, gone, edit)
-        session.emit({ type: 'note', message: `to start stopped members with their old data: ${suggest`up`}` })
+        warnOfStopped(session, observed)
       },
     },
   )
+}
+
+function warnOfStopped({ emit }: Session, observed: ObservedState): void {
+  const stopped = reachedHosts(observed)
+    .filter(([, hostState]) => !runs(hostState) || !hostState.unit.enabled)
+    .map(([host]) => host)
+  if (stopped.length === 0) return
+  const task = `start the members and their backups again, with the old data: ${suggest`up`}`
+  emit({
+    type: 'warning',
+    host: stopped.join(', '),
+    message: 'the member is stopped, or would not start at boot',
+    next: [task],
+    task,
+  })
 }
 
 /** Tells `--abort` and other commands how far an unfinished restore has come. */
@@ -50,6 +67,9 @@ export const recordedRestoration = {
         kind: 'nothing',
         doubt: `the data of ${hosts('given up')} is renamed already; ${suggest`status`} names the repair`,
       }
-    return { kind: 'nothing', ...(hosts('unknown') !== '' && { doubt: `${hosts('unknown')} could not be read` }) }
+    return {
+      kind: 'nothing',
+      doubt: hosts('unknown') === '' ? 'no data was replaced' : `${hosts('unknown')} could not be read`,
+    }
   },
 } satisfies RecordedOperation

@@ -1,10 +1,12 @@
+import { suggest } from '#base/suggest.ts'
 import { endRecord, type LocatedRecord } from '#engine/located-record.ts'
 import type { SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { endMembers } from '#features/cluster/api.ts'
 import { hasQuorum } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { hasSamePeerAddress } from '#pki/state.ts'
 import { recordRemovedHosts } from '#session/left-hosts.ts'
-import { contextOf } from '#session/session.ts'
+import { contextOf, type Session } from '#session/session.ts'
 import { warnOfUnfinished } from '#session/stages/run-stages.ts'
 import { withLocks } from '#session/with-locks.ts'
 import type { LockContext } from '../locks/context.ts'
@@ -60,6 +62,7 @@ export async function swapAndStart(
     await findSource(session, onHost, recorded).catch(warnAndRethrow)
 
   // Stop all members, then rename their data. With these renames, the old data is given up.
+  const endOutage = warnOfOutageAtInterruption(session, record)
   const afterShutdown = await giveUpOldCluster(situation, record).catch(warnAndRethrow)
 
   // Members that had no leader may have their last writes only in their logs. `recover` has applied these already.
@@ -73,6 +76,7 @@ export async function swapAndStart(
   // Move the new data into place, and start the members.
   const start = { record: finalRecord, upload, prepared, readLocks, afterShutdown }
   const { observed, users } = await startNewCluster(situation, start, options)
+  endOutage()
 
   // Try a write, and end the record. It ends even after a rejected write, as it would block the repair.
   const userWarnings = await userProblems(session, restorationOf(finalRecord.operation), users, observed)
@@ -106,6 +110,9 @@ async function giveUpOldCluster(
   if (clusterId === undefined || store?.records.formed?.clusterId !== clusterId) {
     // An interrupted attempt at the new cluster may still list a host that has died since.
     if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
+    // A host that has died since still has its keys and its renamed data.
+    const lost = gone.filter((member) => !session.cluster.nodes.some((node) => hasSamePeerAddress(node, member)))
+    if (clusterId !== undefined) await store?.records.rememberLost(clusterId, lost)
     return undefined
   }
   const afterShutdown = await endMembers(session, clusterId, {
@@ -117,4 +124,16 @@ async function giveUpOldCluster(
   if (hasQuorum(session.cluster, observed)) await recordRemovedHosts(store, session.cluster, observed)
   await store.records.close(new Date(), gone)
   return afterShutdown
+}
+
+/** The usual advice after Ctrl-C does not say that clients are waiting. Returns the function that ends this. */
+function warnOfOutageAtInterruption({ signal, emit }: Session, { operation }: LocatedRecord): () => void {
+  const warn = (): void =>
+    emit({
+      type: 'warning',
+      message: `the cluster may not serve until ${operation.name} is finished or cancelled`,
+      next: [`to see what is possible: ${suggest`status`}`],
+    })
+  signal.addEventListener('abort', warn)
+  return () => signal.removeEventListener('abort', warn)
 }

@@ -42,7 +42,7 @@ export async function keepPresent(
       if (snapshot === undefined) return undefined
       const copy = plannedCopy(session, present.databases)
       if (copy === undefined) reportUndo(session, snapshot, { isComplete: false })
-      else emit({ type: 'note', message: `the data until now is saved in ${snapshot}` })
+      else emit({ type: 'note', message: `the data that was counted above is saved in ${snapshot}` })
       return copy && { ...copy, snapshot }
     }
     case 'backup on the hosts': {
