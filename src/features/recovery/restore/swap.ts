@@ -112,7 +112,7 @@ async function giveUpOldCluster(
     if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
     // A host that has died since still has its keys and its renamed data.
     const lost = gone.filter((member) => !session.cluster.nodes.some((node) => hasSamePeerAddress(node, member)))
-    if (clusterId !== undefined) await store?.records.rememberLost(clusterId, lost)
+    if (clusterId !== undefined) await (await session.state.openPki())?.records.rememberLost(clusterId, lost)
     return undefined
   }
   const afterShutdown = await endMembers(session, clusterId, {
