@@ -36,6 +36,7 @@ const revisions = [
   '0e120c8aa853f608',
   'fa0436681d8411c7',
   'fa422256cbcd7f62',
+  'cf5d530919f7d760',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
