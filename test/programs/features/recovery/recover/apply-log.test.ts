@@ -92,7 +92,10 @@ test.skipIf(releases.length === 0).for(releases)(
     const [, lease = ''] = (await leader.etcdctl('lease', 'grant', '600')).split(' ')
     for (const key of ['a', 'b', 'c']) await leader.etcdctl('put', key, 'acknowledged', `--lease=${lease}`)
     await follower.end()
-    await expect(leader.etcdctl('--command-timeout=1s', 'put', 'd', 'unanswered')).rejects.toThrow(/deadline/)
+    // etcd gets the client's deadline, and either of the two may report it first.
+    await expect(leader.etcdctl('--command-timeout=1s', 'put', 'd', 'unanswered')).rejects.toThrow(
+      /deadline|request timed out/,
+    )
     await leader.end()
 
     let dials = 0
