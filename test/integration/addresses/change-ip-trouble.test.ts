@@ -153,7 +153,7 @@ async function expectIntact(killed: Run, at: string): Promise<void> {
     expect(
       await hostOutput(host, "find / /run -xdev -name '.*.etcd-deploy.*'; ls /var/lib/etcd-deploy/etcd"),
       end,
-    ).toBe('formed.json\nready\n')
+    ).toBe('formed.json\nready\nrefuse-if-replaced.sh\n')
   }
   expect(listTemporaryFiles(site.folder), end).toEqual([])
 }

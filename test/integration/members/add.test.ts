@@ -120,5 +120,5 @@ async function addWith(name: NodeName, members: NodeName[], fault: () => Promise
   expectUnharmed(report, { longestGapMs: 2000 })
   await expectIntact(site, members)
   for (const host of members)
-    expect(await hostOutput(host, 'ls /var/lib/etcd-deploy/etcd')).toBe('formed.json\nready\n')
+    expect(await hostOutput(host, 'ls /var/lib/etcd-deploy/etcd')).toBe('formed.json\nready\nrefuse-if-replaced.sh\n')
 }
