@@ -39,6 +39,10 @@ export interface Layout {
   formed: string
   /** The record of an unfinished command that can be resumed. */
   operation: string
+  /** The drop-in that keeps a held member from starting. */
+  hold: string
+  /** The holds of the other members, so that they are known while their hosts are switched off. */
+  holdsOfOthers: string
   /** The record of the last run of the command `maintain`. */
   maintained: string
   /**
@@ -148,6 +152,9 @@ export function layoutOf(cluster: Pick<Cluster, 'paths' | 'service'>): Layout {
     stateDir: state,
     formed: `${state}/formed.json`,
     operation: `${state}/operation.json`,
+    // The name sorts last, so that no other drop-in resets its condition.
+    hold: `/etc/systemd/system/${service}.service.d/zz-etcd-deploy-hold.conf`,
+    holdsOfOthers: `${state}/holds.json`,
     maintained: `${state}/maintain.json`,
     takenBack: `${state}/taken-back.json`,
     revocations: `${state}/revocations.json`,

@@ -1,5 +1,5 @@
 import { pathText } from '#inventory/mistakes/describe.ts'
-import type { Cluster, Delivery, Node } from '#inventory/model.ts'
+import type { Cluster, Delivery, Node, NodeName } from '#inventory/model.ts'
 import { sameEndpoints } from '#inventory/move.ts'
 import type { Edited } from '#inventory/source/edit.ts'
 import { nodeEntry } from '#inventory/source/node-entry.ts'
@@ -28,9 +28,8 @@ export async function removeFromInventory(
       .toReversed(),
   )
   const paths = [...nodes.map(({ name }) => ['nodes', name]), ...deliveryPaths]
-  const withoutTheirDeliveries = { ...session.cluster, deliveries: deliveries.filter((each) => !isRemoved(each)) }
   // The edited file must describe exactly this cluster.
-  const expected = comparableText(nodes.reduce((rest, { name }) => withoutNode(rest, name), withoutTheirDeliveries))
+  const expected = comparableText(nodes.reduce((rest, { name }) => afterRemovalOf(rest, name), session.cluster))
   const { kind } = await changeInventoryFile(session, {
     edit: (source) =>
       paths.reduce<Edited>((last, path) => (last.kind === 'edited' ? removeFromSource(last.text, path) : last), {
@@ -50,6 +49,12 @@ export async function removeFromInventory(
     beforeWriting,
   })
   return kind
+}
+
+/** The cluster that the inventory describes once `removeFromInventory` has deleted this node. */
+export function afterRemovalOf(cluster: Cluster, name: NodeName): Cluster {
+  const deliveries = cluster.deliveries?.filter(({ machine }) => machine.name !== name)
+  return { ...withoutNode(cluster, name), ...(deliveries && { deliveries }) }
 }
 
 /**

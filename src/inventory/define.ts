@@ -17,6 +17,8 @@ export interface Inventory {
   version: string
   /** The members, by their names in etcd (`--name`). Use an odd number, best three or five. */
   nodes: Record<string, NodeOptions>
+  /** The `zone` in which the leader should be. Commands move it there; etcd's own elections ignore this. */
+  leaderZone?: string
   /** How to reach the hosts. Each key in a node's own `ssh` overrides it. */
   ssh?: SshOptions
   /** Source of etcd's binaries, for all hosts or for each architecture. Default: `'official'`. */
@@ -126,6 +128,8 @@ export interface NodeOptions {
    * `client` have their own address.
    */
   address?: string
+  /** The site, room or rack whose hosts can fail together. Set it on all nodes or on none. It restarts no member. */
+  zone?: string
   /** Where the other members reach the node, if that differs. */
   peer?: PeerOptions
   /** Where clients reach the node, if that differs. */

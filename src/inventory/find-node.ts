@@ -1,6 +1,7 @@
 import { usageError } from '#base/errors.ts'
 import { nearest } from '#base/nearest.ts'
 import type { Cluster, Node } from './model.ts'
+import { expandZones, zonesOf } from './zones.ts'
 
 /** Returns the node that the command line names. `option` and `next` complete the error message. */
 export function nodeNamed(
@@ -21,14 +22,17 @@ export function nodeNamed(
   ])
 }
 
-/** Parses `--on node1,node2`. */
+/** Parses `--on node1,node2`. A zone stands for its nodes. */
 export function narrowed(
   cluster: Cluster,
   commaList: string | undefined,
   option = '--on',
 ): ReadonlySet<string> | undefined {
   if (commaList === undefined) return undefined
-  return new Set(commaList.split(',').map((name) => nodeNamed(cluster, name.trim(), { option }).name))
+  const zones = [...zonesOf(cluster.nodes).keys()]
+  const next = zones.length === 0 ? [] : [`zones are ${zones.join(', ')}`]
+  const words = commaList.split(',').map((word) => word.trim())
+  return new Set(expandZones(cluster.nodes, words).map((name) => nodeNamed(cluster, name, { option, next }).name))
 }
 
 function withoutNumber(name: string): string {

@@ -13,6 +13,7 @@ import type { Partly } from './partly.ts'
 import { withoutInvalid } from './prune.ts'
 import { missingAddress } from './rules/addresses.ts'
 import { judgeInventory } from './rules/all.ts'
+import { zoneProblems } from './rules/zones.ts'
 import { schema } from './schema.ts'
 import type { Surroundings } from './ssh.ts'
 
@@ -40,7 +41,7 @@ export function examineInventory(raw: unknown, { file, connects, ...overrides }:
   // Check the rules between values on the parts that are valid by themselves, so that one run reports all problems.
   const rest = withoutInvalid(raw, problems)
   const verdict = judgeInventory(rest)
-  problems.push(...verdict.problems, ...missingAddresses(rest, problems))
+  problems.push(...verdict.problems, ...missingAddresses(rest, problems), ...zoneProblems(rest, problems))
   // Reports SSH key files that do not exist.
   if (connects) problems.push(...missingKeys(rest, environment))
   if (problems.length > 0 || !parsed.success) return { kind: 'wrong', problems }

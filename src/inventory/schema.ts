@@ -113,6 +113,7 @@ const nodeSsh = z.strictObject({
 
 const node = z.strictObject({
   address: text(addressProblem).exactOptional(),
+  zone: text(nameProblem).exactOptional(),
   peer: z
     .strictObject({
       address: text(addressProblem).exactOptional(),
@@ -347,6 +348,7 @@ export const schema = z.strictObject({
     .check(
       asCheck((nodes) => (Object.keys(nodes).length === 0 ? 'is empty: a cluster has at least one member' : undefined)),
     ),
+  leaderZone: text(nameProblem).exactOptional(),
   ssh: nodeSsh.extend({ concurrency: integer(1, 100, 'a number of hosts').exactOptional() }).exactOptional(),
   binaries: binaries.exactOptional(),
   settings: settings.exactOptional(),

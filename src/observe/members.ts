@@ -207,11 +207,11 @@ export function stopOrderOf(host: ReachedHost): number {
 }
 
 /**
- * Returns the healthy voters that may take over from the leader, as the argument of hand-over.sh. The one that has
- * applied most of the log comes first. Each is a word `ID=ADDRESS:PORT`, or `ID` if its peer address is unknown.
+ * Returns the healthy voters that may take over from the leader, as the argument of hand-over.sh: only those in
+ * `leaderZone`, if it has any. The one that has applied most of the log comes first. Each is a word `ID=ADDRESS:PORT`, or `ID` if its peer address is unknown.
  * `leader` is the current leader's host or member ID.
  */
-export function successorsOf(observed: ObservedState, leader: NodeName): string | undefined {
+export function successorsOf(cluster: Cluster, observed: ObservedState, leader: NodeName): string | undefined {
   const leaderId = reached(observed, leader)?.etcd?.status?.memberId
   const candidates = reachedHosts(observed).flatMap(([name, { etcd }]) => {
     const status = etcd?.healthy === true ? etcd.status : undefined
@@ -225,14 +225,19 @@ export function successorsOf(observed: ObservedState, leader: NodeName): string 
   const failedLinkCount = (one: NodeName): number =>
     candidates.filter(({ name }) => fails(one, name) || fails(name, one)).length
   const fewestFailedLinks = Math.min(...candidates.map(({ name }) => failedLinkCount(name)))
-  const words = candidates
-    .filter(({ name }) => failedLinkCount(name) === fewestFailedLinks)
+  const bestLinked = candidates.filter(({ name }) => failedLinkCount(name) === fewestFailedLinks)
+  const preferred = bestLinked.filter(({ name }) => isInLeaderZone(cluster, name))
+  const words = (preferred.length > 0 ? preferred : bestLinked)
     .toSorted((a, b) => Number(appliedBy(b) - appliedBy(a)))
     .map(({ memberId }) => {
       const peerAddress = socketAddressIn(memberList(observed)?.find(({ id }) => id === memberId)?.peerUrls[0] ?? '')
       return peerAddress === undefined ? memberId : `${memberId}=${socketAddressText(peerAddress)}`
     })
   return words.join(' ') || undefined
+}
+
+export function isInLeaderZone({ nodes, leaderZone }: Cluster, name: NodeName): boolean {
+  return leaderZone !== undefined && nodes.some((node) => node.name === name && node.zone === leaderZone)
 }
 
 function appliedBy({ raftAppliedIndex, raftIndex }: EndpointStatus): bigint {

@@ -134,7 +134,9 @@ function withLocalAccess(applied: ClusterDescription, local: Cluster): ClusterDe
     localMachine === undefined ? machine : { ...machine, ssh: localMachine.ssh, timeouts: localMachine.timeouts }
   // Match nodes by address, not by name: after an edit of its address, a node's SSH settings may be for another host.
   const findLocalNode = (node: Node): Node | undefined => local.nodes.find((each) => hasSamePeerAddress(each, node))
-  const members = nodes.map((node) => withLoginOf(node, findLocalNode(node) ?? withLocalLogin(node, local)))
+  const members = nodes.map((node) =>
+    withLoginOf(withZoneOf(node, findLocalNode(node)), findLocalNode(node) ?? withLocalLogin(node, local)),
+  )
   const findLocalMachine = ({ name }: Machine): Machine | undefined =>
     [...members, ...machines].find((each) => each.name === name)
   const root = auth?.root && local.auth?.root
@@ -149,6 +151,13 @@ function withLocalAccess(applied: ClusterDescription, local: Cluster): ClusterDe
       })),
     }),
   }
+}
+
+/** A zone changes nothing on a host, so that of the local inventory counts at once. */
+function withZoneOf(node: Node, localNode: Node | undefined): Node {
+  if (localNode === undefined) return node
+  const { zone: _, ...rest } = node
+  return localNode.zone === undefined ? rest : { ...rest, zone: localNode.zone }
 }
 
 /**
@@ -174,14 +183,16 @@ function isSame(one: unknown, other: unknown): boolean {
 
 /**
  * A replacer for `JSON.stringify` that hides what may differ between controllers: SSH settings and the sources of
- * secrets.
+ * secrets. It also hides zones, which need not be applied.
  */
 function withoutAccess(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value
   // The source of a secret has `from`, but so has a role's key range. Only the source has one of these keys too.
   const namesSource = ['label', 'name', 'path'].some((key) => key in value)
   if (namesSource && 'from' in value && typeof value.from === 'string') return 'a secret'
-  return 'ssh' in value && 'timeouts' in value ? { ...value, ssh: undefined, timeouts: undefined } : value
+  return 'ssh' in value && 'timeouts' in value
+    ? { ...value, ssh: undefined, timeouts: undefined, zone: undefined }
+    : value
 }
 
 function pathOf({ folder }: PkiStore): string {

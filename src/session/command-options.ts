@@ -26,7 +26,7 @@ export function withChangeOptions(command: Command, lines: readonly string[]) {
   return withHostOptions(command, lines)
     .option(
       '--on <nodes>',
-      'change only these nodes (names, separated by commas); the other hosts count only for the quorum',
+      'change only these nodes (names or zones, separated by commas); the other hosts count only for the quorum',
     )
     .option('--allow-downtime', allowDowntime)
 }

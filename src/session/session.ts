@@ -14,6 +14,8 @@ import { InventoryMistake } from '#inventory/mistake.ts'
 import type { Cluster, NodeName, RevealSecret } from '#inventory/model.ts'
 import { readSource } from '#inventory/source/read.ts'
 import { commandTimeout } from '#inventory/timeouts.ts'
+import { expandZones } from '#inventory/zones.ts'
+import type { ObservedState } from '#observe/state.ts'
 import type { StoredState } from '#state/state.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import { exitCodeOf } from '#ui/errors.ts'
@@ -64,6 +66,11 @@ export interface Session {
   watched: WatchedStep[]
   /** Makes the exit code 4 instead of 0, for something that the command has warned of and could not finish. */
   needsAttention?(): void
+  /**
+   * Lets the command end by moving the leader back to `leaderZone`. The last call counts: it has the cluster as the
+   * command has left it, and the reading of the hosts from then, if there is one.
+   */
+  wantsLeaderBack?: ((at: Pick<Session, 'cluster' | 'connections'>, observed?: ObservedState) => void) | undefined
 }
 
 /** What the user has answered or was shown in this run, so that no question or warning is repeated. */
@@ -84,7 +91,7 @@ export type Reconnect = (name: NodeName) => Promise<void>
 export interface EventSessionOptions extends ConnectOverrides, OutputOptions {
   /** Treats every question as if there were no terminal. */
   isUnattended?: true
-  /** Hosts that the user has told the command to ignore, so that their keys do not matter. */
+  /** Hosts or zones that the user has told the command to ignore, so that their keys do not matter. */
   without?: ReadonlySet<NodeName>
 }
 
@@ -129,8 +136,9 @@ export async function withSession(
     connecting,
     connected,
   }: OpenedCluster): Promise<ExitCode> => {
+    const ignored = expandZones(cluster.nodes, without ?? [])
     const neededConnections = [...connections].filter(
-      ([name]) => selectedNodes?.has(name) !== false && without?.has(name) !== true,
+      ([name]) => selectedNodes?.has(name) !== false && !ignored.includes(name),
     )
     // By default, a command that changes hosts refuses if one of them has presented a wrong SSH host key.
     const refusal = stopsAtWrongKey ? wrongKeys(new Map(neededConnections)) : undefined
@@ -145,6 +153,7 @@ export async function withSession(
     const historyFeature = kind === 'reads' ? undefined : features().find((each) => 'recordRun' in each)
     recorder = await historyFeature?.recordRun?.({ cluster, connections, command, id: token })
     const fence = { dir: layoutOf(cluster).lockDir, folders: installFolders(cluster), token, holder, log: recorder }
+    let forLeader: Parameters<NonNullable<Session['wantsLeaderBack']>> | undefined
     // `progress` adds the sets `changed` and `restarted`, from which the summary is made.
     const session = {
       cluster,
@@ -161,14 +170,22 @@ export async function withSession(
       answer,
       watched,
       needsAttention: () => void (isAttentionNeeded = true),
+      wantsLeaderBack: (...last: NonNullable<typeof forLeader>) => void (forLeader = last),
       ...progress,
     }
     const reconnect = reconnecting(cluster, connections, connecting)
-    return withSharedState(session, { command, options }, (shared) => work(shared, reconnect, connected)).catch(
-      async (error: unknown) => {
-        throw await explainUnfinished(session, error)
-      },
-    )
+    const workToTheEnd = async (shared: Session): Promise<ExitCode> => {
+      const result = await work(shared, reconnect, connected)
+      const [at, observed] = forLeader ?? []
+      if (at?.cluster.leaderZone === undefined) return result
+      const { returnLeader } = await import('./leader-zone.ts')
+      const atEnd = { ...shared, cluster: at.cluster, connections: at.connections }
+      await returnLeader({ ...contextOf(atEnd), cluster: at.cluster }, observed)
+      return result
+    }
+    return withSharedState(session, { command, options }, workToTheEnd).catch(async (error: unknown) => {
+      throw await explainUnfinished(session, error)
+    })
   }
   try {
     const connecting = { command, options, emit, ask, reveal, signal }

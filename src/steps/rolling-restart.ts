@@ -107,7 +107,7 @@ function restartChange(
   const host = member.node.name
   const diff = filesDiff(hostState, replaced)
   // The members that may take over the leadership, or '' if there is nothing to transfer.
-  const transferee = isLeader(hostState) ? (successorsOf(observed, host) ?? '') : ''
+  const transferee = isLeader(hostState) ? (successorsOf(cluster, observed, host) ?? '') : ''
   return {
     host,
     what: 'restart the member',

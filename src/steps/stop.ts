@@ -34,7 +34,7 @@ export const stopInTurn: HostsStep = {
       .toSorted(([, a], [, b]) => stopOrderOf(a) - stopOrderOf(b))
       .flatMap(([host, hostState]) => {
         // The members that may take over the leadership, or '' if there is nothing to transfer.
-        const transferee = isLeader(hostState) ? (successorsOf(observed, host) ?? '') : ''
+        const transferee = isLeader(hostState) ? (successorsOf(cluster, observed, host) ?? '') : ''
         const changes = stopChange(cluster, host, { why: 'requested by this command', transferee })
         // `takesDown` makes the engine apply these changes one at a time, each after a quorum check.
         return changes.map((change) => ({ ...change, takesDown: host }))

@@ -11,12 +11,14 @@ import type { Session } from '#session/session.ts'
  */
 export class PauseDeliveries {
   readonly #options: DeliveryOptions
+  readonly #excused: readonly string[]
   /** The machines whose delivery has failed, and that are not excused. */
   #holding: readonly string[] = []
 
   constructor(cluster: Cluster, options: DeliveryOptions) {
     const known = [...new Set(cluster.deliveries?.map(({ machine }) => machine.name))]
-    const unknown = excusedMachines(options).find((name) => !known.includes(name))
+    this.#excused = excusedMachines(cluster, options)
+    const unknown = this.#excused.find((name) => !known.includes(name))
     if (unknown !== undefined)
       throw usageError(
         `--allow-undelivered ${unknown}: no client certificate is delivered to this machine`,
@@ -29,7 +31,7 @@ export class PauseDeliveries {
   async mayPass(session: Session): Promise<boolean> {
     // With `'nothing'`, a failed delivery does not throw.
     const { failed } = await deliver(session, this.#options, 'nothing')
-    this.#holding = failed.filter((name) => !excusedMachines(this.#options).includes(name))
+    this.#holding = failed.filter((name) => !this.#excused.includes(name))
     return !this.isHeld
   }
 
@@ -41,7 +43,7 @@ export class PauseDeliveries {
   refuseIfHeld(operation: string, resume: string): void {
     if (!this.isHeld) return
     const names = this.#holding.join(', ')
-    const all = [...excusedMachines(this.#options), ...this.#holding]
+    const all = [...this.#excused, ...this.#holding]
     const without = suggest`${storedSuggestion(resume)} --allow-undelivered ${all.join(',')}`
     throw refusedError({
       host: names,

@@ -74,7 +74,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(plan, ['plan', 'plan inventory.ts --detailed-exitcode'])
     .description('show the changes that up would make, with diffs')
     .argument('[inventory]', 'inventory file')
-    .option('--on <nodes>', 'show only the changes on these nodes (names, separated by commas)')
+    .option('--on <nodes>', 'show only the changes on these nodes (names or zones, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
     .action(async (file, options) => end(await (await import('./plan.ts')).plan(withFile(options, file))))
 
@@ -106,7 +106,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     .argument('[inventory]', 'inventory file')
     .option(
       '--on <nodes>',
-      'start only these nodes (names, separated by commas); the other hosts count only for the quorum',
+      'start only these nodes (names or zones, separated by commas); the other hosts count only for the quorum',
     )
     .action(async (file, options) => end(await (await import('./start.ts')).startCluster(withFile(options, file))))
 
@@ -124,7 +124,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     )
     .option(
       '--without <members>',
-      'ignore these members (names or IDs, separated by commas), because their hosts are lost or not in the inventory',
+      'ignore these members (names, zones or IDs, separated by commas), because their hosts are lost or not in the inventory',
     )
     .action(async (file, options) => end(await (await import('./down/command.ts')).down(withFile(options, file))))
 

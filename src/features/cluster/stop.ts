@@ -49,7 +49,7 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     const provider = stopProvider(cluster, targets, await session.state.record.read())
     // The run notes each member that it takes down in `restarted`. Give it a separate set, so that the summary does not
     // report these members as restarted.
-    const stopping = { ...session, on: targets, restarted: new Set<string>() }
+    const stopping = { ...session, on: targets, restarted: new Set<string>(), wantsLeaderBack: undefined }
     await applyStages(stopping, { stages: playbook({ whole: stopsAllMembers }).stages, provider }, options)
     if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
     const unreachableTargets = unreachableNames(connections).filter((name) => targets.has(name))

@@ -45,6 +45,7 @@ async function applyInventory(session: Session, options: ChangeOptions): Promise
       for (const followUp of followUps) await followUp.afterFailure?.(session, options)
     throw error
   })
+  session.wantsLeaderBack?.(session, observed)
   reportFormerMembers(session, formerMemberProblems)
   await applyFollowUps(session, followUps, options, observed)
   await noteOfRenewal(session)

@@ -52,7 +52,8 @@ export async function deliverCertificates(
   if (issued.length === 0) return { isComplete: withoutCertificate.length === 0, failed: [] }
   const context = machineContext({ ...session, options, command: 'up' })
   /** Whether `--allow-undelivered` names the machine. */
-  const isExcused = ({ host }: { host: string | undefined }): boolean => excusedMachines(options).includes(host ?? '')
+  const isExcused = ({ host }: { host: string | undefined }): boolean =>
+    excusedMachines(session.cluster, options).includes(host ?? '')
   const { unread, failures, notReloaded } = await withMachines(context, issued, async (readings, connections) => {
     const plan = compareDeliveries(readings, store)
     const errors = [...plan.refused]
@@ -92,7 +93,9 @@ export async function deliverCertificates(
  */
 export async function refuseUndeliverable(session: Session, options: DeliveryOptions): Promise<void> {
   const store = await session.state.openPki()
-  const needed = selected(session, store).filter(({ machine }) => !excusedMachines(options).includes(machine.name))
+  const needed = selected(session, store).filter(
+    ({ machine }) => !excusedMachines(session.cluster, options).includes(machine.name),
+  )
   const readings = await readDeliveries(machineContext({ ...session, options, command: 'up' }), needed)
   const { unread, refused } = compareDeliveries(readings, store)
   // Leave out unreachable machines, whose errors have the general exit code `failed`.

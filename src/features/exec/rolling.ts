@@ -92,6 +92,7 @@ function decide(
         await LockedHosts.during(session, (hosts) =>
           (cancels ? cancelTurns : takeTurns)({ hosts, locatedRecord, options, reconnect }),
         )
+        session.wantsLeaderBack?.(session)
         return { observed }
       } catch (error) {
         await warnOfUnfinished(session)

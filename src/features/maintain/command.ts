@@ -125,6 +125,7 @@ async function maintainCluster(
   }
 
   const after = dueTexts.length === 0 ? before : await currentStatus(session, options, 'maintain')
+  session.wantsLeaderBack?.(session, after.observed)
   // The run does not fail if certificates wait for a person to sign them or to update `tls.signer`.
   const awaitingSignature = errors.filter(({ code }) => code === 'certificates-requested')
   const [failure, ...furtherFailures] = errors.filter(

@@ -6,6 +6,7 @@ import { checkNodeIsNoUser } from '#features/auth/api.ts'
 import { nodeNamed } from '#inventory/find-node.ts'
 import type { NodeName, Cluster } from '#inventory/model.ts'
 import { onlyEndpoints } from '#inventory/move.ts'
+import { expandZones, type PlacedNode } from '#inventory/zones.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { hasLostData } from '#observe/member-state.ts'
 import { mayBeMember, memberList, voterName } from '#observe/members.ts'
@@ -34,6 +35,7 @@ import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { amongMembers } from '#session/without-new-nodes.ts'
+import { announceZones, placedVoters } from '#session/zones.ts'
 import { joinsAsLearner, newMemberEntry } from './add-steps.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { addPendingCleanup } from './pending-cleanup.ts'
@@ -45,9 +47,10 @@ const operationName = 'member add'
  * Adds nodes of the inventory to the running cluster, one at a time. Each addition is an operation with a record on the
  * controller and the hosts, so that an interrupted one can be resumed or cancelled.
  */
-export function memberAdd(names: readonly string[], options: OperationOptions): Promise<ExitCode> {
+export function memberAdd(words: readonly string[], options: OperationOptions): Promise<ExitCode> {
   return withSession({ command: operationName, reachAlso: recordedMovingHosts }, options, async (session) => {
     const { cluster, emit } = session
+    const names = expandZones(cluster.nodes, words)
     if (options.abort === true) return runOperation(session, options, operationOf(session, options, names))
     // Many users try `member add` first, but only the inventory can give a new node its address.
     const next = [`add a new node with its address to nodes in ${cluster.file}, then run the same command again`]
@@ -55,18 +58,28 @@ export function memberAdd(names: readonly string[], options: OperationOptions): 
     // Begin with the node of an interrupted run, because its operation record would refuse all other nodes.
     const recordedNode = memberOperationArgs(await session.state.record.read()).node
     const ordered = names.toSorted((a, b) => Number(b === recordedNode) - Number(a === recordedNode))
+    // The result of all additions together counts for the zones, so the first one that has work speaks for all.
+    let announcement: Promise<void> | undefined
+    const announce: Announce = (after, before) => (announcement ??= announceZones(session, after, before))
     for (const index of ordered.keys())
-      await runOperation(session, options, operationOf(session, options, ordered.slice(index)))
+      await runOperation(session, options, operationOf(session, options, ordered.slice(index), announce))
     reportEndpoints(emit, cluster)
     return exitCode.done
   })
 }
 
+type Announce = (after: readonly PlacedNode[], before?: readonly PlacedNode[]) => Promise<void>
+
 /**
  * The operation that adds the first node of `names`. It checks the later nodes in advance. `--abort` accepts any of
  * them.
  */
-function operationOf(session: Session, options: OperationOptions, names: readonly NodeName[]): Operation {
+function operationOf(
+  session: Session,
+  options: OperationOptions,
+  names: readonly NodeName[],
+  announce?: Announce,
+): Operation {
   const { cluster, emit } = session
   return {
     name: operationName,
@@ -94,7 +107,7 @@ function operationOf(session: Session, options: OperationOptions, names: readonl
       },
     },
     observe: () => observeAfterElection(session),
-    decide: (beforeRun) => planAddition(session, options, names, beforeRun),
+    decide: (beforeRun) => planAddition(session, options, names, { ...beforeRun, announce }),
   }
 }
 
@@ -106,7 +119,7 @@ async function planAddition(
   session: Session,
   options: OperationOptions,
   [name = '', ...later]: readonly NodeName[],
-  beforeRun: BeforeRun,
+  { announce, ...beforeRun }: BeforeRun & { announce: Announce | undefined },
 ): Promise<OperationPlan | undefined> {
   const { observed, resumedRecord, suspended, wasClaimed } = beforeRun
   const { emit } = session
@@ -143,6 +156,7 @@ async function planAddition(
     },
     // The controller must be able to provide certificates and binaries for this cluster, and secrets for a new host.
     needs: { leadsTo: { ...cluster, nodes }, secrets: resumedRecord === undefined && progress === 'absent' },
+    ask: async () => announce?.(nodes, resumedRecord === undefined ? placedVoters(cluster, observed) : undefined),
     run: async (_, runOptions) => {
       if (progress === 'joining') emit({ type: 'note', message: `etcd has already added ${name}: resuming` })
       if (progress === 'absent' && !joinsAsLearner(cluster))

@@ -19,7 +19,7 @@ export function addMemberCommands(root: Command, end: (code: ExitCode) => void):
   const add = declareCommand(member, 'add', { kind: 'changes', warnsOfInventory: true })
   withHostOptions(add, ['member add node4', 'member add node4 node5', 'member add node4 --abort'])
     .description('add nodes of the inventory to the cluster, one at a time, first as learners')
-    .argument('<nodes...>', 'names of new nodes in the inventory')
+    .argument('<nodes...>', 'names of new nodes in the inventory, or their zones')
     .option('--abort', abort)
     .action(async (names, options) => end(await (await import('./add.ts')).memberAdd(names, options)))
 
@@ -27,17 +27,17 @@ export function addMemberCommands(root: Command, end: (code: ExitCode) => void):
   const remove = declareCommand(member, 'remove', { kind: 'changes', stopsAtWrongKey: false })
   withHostOptions(remove, [
     'member remove node3',
-    'member remove node3 --yes',
+    'member remove node3 node4 --yes',
     'member remove 8e9e05c52164694d',
     'member remove 10.0.0.3',
     'member remove node3 --abort',
   ])
-    .description('remove a member permanently, also from the inventory; its data is renamed, not deleted')
-    .argument('<node>', 'node of the inventory; else its name or ID in etcd, or the address of a host that has left')
+    .description('remove members permanently, also from the inventory; their data is renamed, not deleted')
+    .argument('<nodes...>', 'nodes or zones; else names or IDs in etcd, or addresses of hosts that have left')
     .option('--abort', abort)
     .option('--no-snapshot', noSnapshot)
     .option('--use-backup', useBackup)
-    .action(async (name, options) => end(await (await import('./remove.ts')).memberRemove(name, options)))
+    .action(async (words, options) => end(await (await import('./remove-command.ts')).memberRemove(words, options)))
 
   const replace = declareCommand(member, 'replace', { kind: 'changes', stopsAtWrongKey: false })
   withHostOptions(replace, ['member replace node2', 'member replace node2 --with 10.0.0.9'])

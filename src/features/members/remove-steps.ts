@@ -71,7 +71,7 @@ function leave(id: string): EtcdStep {
       )
       if (member === undefined || executor === undefined) return []
       const isLeader = healthyOthers.some(([, hostState]) => hostState.etcd?.status?.leader === id)
-      const transferee = isLeader ? (successorsOf(observed, id) ?? '') : ''
+      const transferee = isLeader ? (successorsOf(cluster, observed, id) ?? '') : ''
       const name = voterName(cluster, observed, member)
       const stops = stopFirst(desired, observed, { id, transferee })
       return [

@@ -7,7 +7,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import { refuse } from '#engine/refuse.ts'
 import { duringAdoption } from '#features/adoption/api.ts'
 import { readKnownSecrets } from '#features/cluster/api.ts'
-import type { Node } from '#inventory/model.ts'
+import type { Node, NodeName, SshTarget } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -34,10 +34,11 @@ import {
   type OperationPlan,
 } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
-import { withSession, type Session } from '#session/session.ts'
+import type { Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { amongMembers } from '#session/without-new-nodes.ts'
+import { announceZones, placedVoters } from '#session/zones.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
 import {
@@ -56,6 +57,26 @@ import { sharesNameOrHost, leavingNodes, replacedArgument, replacedRecord, withN
 
 const operationName = 'member remove'
 
+/** The hosts that the removal of `word` must connect to, although the inventory may no longer have them. */
+export async function hostsOfRemoval(
+  local: LocalCluster,
+  word: string,
+): Promise<ReadonlyMap<NodeName, readonly SshTarget[]>> {
+  const { cluster } = local
+  const formerMember = await findFormerMember(local, word)
+  if (formerMember !== undefined) return formerMemberTarget(cluster, formerMember)
+  const { target, candidates } = await recordedTarget(local, word)
+  const hosts = target?.node === undefined ? candidates.map(({ node }) => node) : [target.node]
+  const unlisted = hosts.filter((node) => !sharesNameOrHost(cluster.nodes, node))
+  const extraNodes = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
+  return new Map([...(await recordedMovingHosts(local)), ...extraNodes.map(({ name, ssh }) => [name, [ssh]] as const)])
+}
+
+export interface RemoveOptions extends OperationOptions {
+  /** Set if the command removes several members. It has asked about all of them, and reports the endpoints itself. */
+  isOneOfSeveral?: true
+}
+
 /**
  * Removes a member permanently and cleans up its host. `word` is the member's name, ID or address, as the user has
  * typed it. A host that cannot be reached is recorded as a pending cleanup, which the same command does later.
@@ -63,76 +84,59 @@ const operationName = 'member remove'
  * The removal is an operation: a record on the controller and on the hosts lets a later run resume or `--abort` it.
  * Another unfinished operation is suspended meanwhile.
  */
-export function memberRemove(word: string, options: OperationOptions): Promise<ExitCode> {
-  // Also connect to hosts that the inventory no longer has.
-  const reachAlso = async (local: LocalCluster) => {
-    const { cluster } = local
-    const formerMember = await findFormerMember(local, word)
-    if (formerMember !== undefined) return formerMemberTarget(cluster, formerMember)
-    const { target, candidates } = await recordedTarget(local, word)
-    const hosts = target?.node === undefined ? candidates.map(({ node }) => node) : [target.node]
-    const unlisted = hosts.filter((node) => !sharesNameOrHost(cluster.nodes, node))
-    const extraNodes = [...leavingNodes(cluster, await local.state.record.read()), ...unlisted]
-    return new Map([
-      ...(await recordedMovingHosts(local)),
-      ...extraNodes.map(({ name, ssh }) => [name, [ssh]] as const),
-    ])
-  }
-  const work = async (fullSession: Session): Promise<ExitCode> => {
-    // Two cases need no change of the present cluster: `word` names a member of an earlier, removed cluster, or an
-    // unreachable host whose pending cleanup the user gives up.
-    if (
-      options.abort !== true &&
-      ((await removeFormerMember(fullSession, word)) || (await forgetUnreachableHost(fullSession, word)))
-    )
-      return exitCode.done
-    // This command also works while another tool still runs some of the members.
-    const session = await duringAdoption(fullSession)
-    const { cluster } = session
-    const inLocalFiles = await recordedTarget(session, word)
-    const cleanup = inLocalFiles.cleanup ?? (await observeHostOfId(session, word, inLocalFiles.candidates))
-    const knownTarget = inLocalFiles.target ?? (cleanup && { name: cleanup.node.name, node: cleanup.node })
-    // The nodes of unfinished removals have left the inventory, but their members may still vote.
-    const unfinishedRemovals = leavingNodes(cluster, await session.state.record.read())
-    const otherLeavers = unfinishedRemovals.filter(({ name }) => name !== knownTarget?.name)
-    const sessionToObserve = withNodes(session, [...otherLeavers, ...(knownTarget?.node ? [knownTarget.node] : [])])
-    // For `--abort`, also read the leaving hosts. Without a member list, only they show whether a member is still
-    // needed.
-    const sessionForAbort = withNodes(session, unfinishedRemovals)
-    // Only an earlier removal sets `since`, when it records the host for a cleanup.
-    const isRepeated = cleanup?.since !== undefined
-    const code = await runOperation(options.abort === true ? sessionForAbort : session, options, {
-      name: operationName,
-      target: (record, observed) => {
-        const recordedLeaver = record.name === operationName ? leaverRecorded(record) : undefined
-        const target =
-          recordedLeaver && isNamedBy(recordedLeaver, word)
-            ? recordedLeaver
-            : leaverNamed(cluster, word, observed, cleanup)
-        return { node: target?.name ?? word }
-      },
-      confirmClaim: (unverifiedRecord, observed) =>
-        confirmRemoval(session, word, unverifiedRecord, { observed, cleanup, options }),
-      cancellation: { replaced: replacedRecord, undo: (record) => undo(session, record) },
-      observe: () => observeAfterElection(sessionToObserve),
-      decide: async (beforeRun) => {
-        const target = beforeRun.resumedRecord
-          ? leaverRecorded(beforeRun.resumedRecord)
-          : leaverNamed(cluster, word, beforeRun.observed, cleanup)
-        if (target !== undefined)
-          return planRemoval(session, options, target, { ...beforeRun, leaving: otherLeavers, word, isRepeated })
-        // Refuses an operation record that cannot be read.
-        refuse(session, checkUnfinished(beforeRun.resumedRecord, undefined, beforeRun.observed))
-        await nothingToRemove(session, word, beforeRun.observed)
-        return undefined
-      },
-    })
-    // If the user named the address of a host that was a member until now, and it is unreachable, forget it at once.
-    if (options.abort !== true && !isRepeated && cleanup?.node.peer.address === word)
-      await forgetUnreachableHost(fullSession, word)
-    return code
-  }
-  return withSession({ command: operationName, reachAlso }, options, work)
+export async function removeMember(fullSession: Session, word: string, options: RemoveOptions): Promise<ExitCode> {
+  // Two cases need no change of the present cluster: `word` names a member of an earlier, removed cluster, or an
+  // unreachable host whose pending cleanup the user gives up.
+  if (
+    options.abort !== true &&
+    ((await removeFormerMember(fullSession, word)) || (await forgetUnreachableHost(fullSession, word)))
+  )
+    return exitCode.done
+  // This command also works while another tool still runs some of the members.
+  const session = await duringAdoption(fullSession)
+  const { cluster } = session
+  const inLocalFiles = await recordedTarget(session, word)
+  const cleanup = inLocalFiles.cleanup ?? (await observeHostOfId(session, word, inLocalFiles.candidates))
+  const knownTarget = inLocalFiles.target ?? (cleanup && { name: cleanup.node.name, node: cleanup.node })
+  // The nodes of unfinished removals have left the inventory, but their members may still vote.
+  const unfinishedRemovals = leavingNodes(cluster, await session.state.record.read())
+  const otherLeavers = unfinishedRemovals.filter(({ name }) => name !== knownTarget?.name)
+  const sessionToObserve = withNodes(session, [...otherLeavers, ...(knownTarget?.node ? [knownTarget.node] : [])])
+  // For `--abort`, also read the leaving hosts. Without a member list, only they show whether a member is still
+  // needed.
+  const sessionForAbort = withNodes(session, unfinishedRemovals)
+  // Only an earlier removal sets `since`, when it records the host for a cleanup.
+  const isRepeated = cleanup?.since !== undefined
+  const code = await runOperation(options.abort === true ? sessionForAbort : session, options, {
+    name: operationName,
+    target: (record, observed) => {
+      const recordedLeaver = record.name === operationName ? leaverRecorded(record) : undefined
+      const target =
+        recordedLeaver && isNamedBy(recordedLeaver, word)
+          ? recordedLeaver
+          : leaverNamed(cluster, word, observed, cleanup)
+      return { node: target?.name ?? word }
+    },
+    confirmClaim: (unverifiedRecord, observed) =>
+      confirmRemoval(session, word, unverifiedRecord, { observed, cleanup, options }),
+    cancellation: { replaced: replacedRecord, undo: (record) => undo(session, record) },
+    observe: () => observeAfterElection(sessionToObserve),
+    decide: async (beforeRun) => {
+      const target = beforeRun.resumedRecord
+        ? leaverRecorded(beforeRun.resumedRecord)
+        : leaverNamed(cluster, word, beforeRun.observed, cleanup)
+      if (target !== undefined)
+        return planRemoval(session, options, target, { ...beforeRun, leaving: otherLeavers, word, isRepeated })
+      // Refuses an operation record that cannot be read.
+      refuse(session, checkUnfinished(beforeRun.resumedRecord, undefined, beforeRun.observed))
+      await nothingToRemove(session, word, beforeRun.observed)
+      return undefined
+    },
+  })
+  // If the user named the address of a host that was a member until now, and it is unreachable, forget it at once.
+  if (options.abort !== true && !isRepeated && cleanup?.node.peer.address === word)
+    await forgetUnreachableHost(fullSession, word)
+  return code
 }
 
 /**
@@ -210,7 +214,7 @@ async function observeHostOfId(
  */
 async function planRemoval(
   fullSession: Session,
-  options: OperationOptions,
+  options: RemoveOptions,
   target: RemovedMember,
   beforeRun: BeforeRun & { leaving: readonly Node[]; word: string; isRepeated: boolean },
 ): Promise<OperationPlan> {
@@ -262,11 +266,22 @@ async function planRemoval(
     // The controller must be able to write to `pki/`, and to issue the certificates of the resulting cluster
     // (`leadsTo`). While another operation is suspended, that one decides the certificates.
     needs: { pki: true, leadsTo: suspended === undefined ? withoutNode(session.cluster, target.name) : undefined },
-    ask: () =>
-      confirmLeaving(withNodes(session, target.node ? [target.node] : []), target, { observed, resumedRecord }),
+    ask: async () => {
+      const withTarget = withNodes(session, target.node ? [target.node] : [])
+      const before = placedVoters(withTarget.cluster, observed)
+      const after = before.filter(({ name }) => name !== target.name)
+      if (options.isOneOfSeveral !== true && after.length < before.length)
+        await announceZones(session, after, resumedRecord === undefined ? before : undefined)
+      await confirmLeaving(withTarget, target, { observed, resumedRecord })
+    },
     snapshot: isRemoved(target.id, observed) ? undefined : { of: session, needs: 'quorum', leaving: target.name },
     editInventory: async (saveRecord) => {
-      const edited = await editInventory(fullSession, target, beforeRun, saveRecord)
+      const edited = await editInventory(
+        fullSession,
+        target,
+        { ...beforeRun, isConfirmed: options.isOneOfSeveral === true },
+        saveRecord,
+      )
       // Record the cleanup before the first change, as the host may fail at any time and the operation record is
       // deleted at the end.
       if (host !== undefined) await addPendingCleanup(session, target.id, host)
@@ -294,7 +309,7 @@ async function planRemoval(
         word,
         isRepeated: isRepeated && resumedRecord === undefined,
       })
-      reportEndpoints(emit, cluster)
+      if (options.isOneOfSeveral !== true) reportEndpoints(emit, cluster)
     },
   }
 }
@@ -326,18 +341,27 @@ function hostsToChange(
 async function editInventory(
   session: Session,
   target: RemovedMember,
-  { observed, resumedRecord, wasClaimed, isRepeated }: BeforeRun & { isRepeated: boolean },
+  {
+    observed,
+    resumedRecord,
+    wasClaimed,
+    isRepeated,
+    isConfirmed,
+  }: BeforeRun & { isRepeated: boolean; isConfirmed: boolean },
   saveRecord: (more?: OperationRecord['args']) => Promise<void>,
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
   const node = cluster.nodes.find(({ name }) => name === target.name)
   const editing = { ...session, purpose: `remove ${target.name} from the cluster permanently` }
   // `--abort` restores the node from the recorded lines.
-  if (node !== undefined && (await removeFromInventory(editing, [node], (edit) => saveRecord({ edit }))) === 'edited')
+  if (
+    node !== undefined &&
+    (await removeFromInventory(editing, [node], (edit) => saveRecord({ edit }), { isConfirmed })) === 'edited'
+  )
     return {}
   const isMember = !isRemoved(target.id, observed)
   // Do not ask again in a resumed run, unless only the hosts had its record.
-  if ((resumedRecord === undefined || wasClaimed === true) && isMember) {
+  if ((resumedRecord === undefined || wasClaimed === true) && isMember && !isConfirmed) {
     const question = `Remove ${target.name} (${target.id}) from the cluster permanently?`
     if (!(await ask.confirm(question, '--yes'))) throw notConfirmed()
   }

@@ -53,9 +53,32 @@ export function statusAlerts(cluster: Cluster): Alert[] {
       next: `Check the cron job that runs ${suggest`status --metrics`}, and its node_exporter`,
       warning: [`label_replace(${isMissing}, "etcd_cluster", "${cluster.name}", "", "")`, '15m'],
     },
+    ...zoneAlerts(cluster),
     ...maintainAlerts(cluster),
     ...backupAlerts(cluster),
     ...journalAlerts(cluster),
+  ]
+}
+
+/** The label is not `zone`, which many set-ups of Prometheus give to each target. */
+function zoneAlerts(cluster: Cluster): Alert[] {
+  if (cluster.nodes.every(({ zone }) => zone === undefined)) return []
+  const { of } = queriesOf(cluster)
+  const next = `See the cause, and the repair: ${suggest`status`}`
+  return [
+    {
+      name: 'etcdZoneUnreachable',
+      summary: 'no host of the zone {{ $labels.etcd_zone }} can be reached',
+      next,
+      critical: [`${of('etcd_deploy_zone_unreachable')} == 1`, '3m'],
+    },
+    {
+      // A placement that never could survive the loss is the user's choice. A rolling restart ends within the time.
+      name: 'etcdZoneLossNotSurvived',
+      summary: 'the cluster would now lose its quorum with the zone {{ $labels.etcd_zone }}',
+      next,
+      warning: [`${of('etcd_deploy_zone_survives_loss')} < ${of('etcd_deploy_zone_placement_survives_loss')}`, '15m'],
+    },
   ]
 }
 

@@ -133,7 +133,7 @@ function defragChange(
   const { paths, service } = clusterOn(cluster, node)
   const hostState = reached(observed, name)
   // A leader first hands its leadership to another member. An empty argument means that there is nothing to hand over.
-  const transferee = hostState !== undefined && isLeader(hostState) ? (successorsOf(observed, name) ?? '') : ''
+  const transferee = hostState !== undefined && isLeader(hostState) ? (successorsOf(cluster, observed, name) ?? '') : ''
   const offlineArgs = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
   return {
     ...longChange(node, observed),

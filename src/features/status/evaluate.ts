@@ -20,6 +20,7 @@ import type { BrokenLink, ClusterStatus, DriftStatus, MemberStatus, QuorumStatus
 import { operationStatus } from './operation.ts'
 import { partitionsStatus } from './partitions.ts'
 import type { StatusReading } from './reading.ts'
+import { zonesStatus } from './zones.ts'
 
 /** Turns what was read from the hosts into the result of `status`, with its exit code. */
 export function statusOf(reading: StatusReading, sections: readonly StatusSection[]): ClusterStatus {
@@ -58,6 +59,8 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     ...(loginProblems.length === 0 ? unreadAlarms(reading, members) : []),
     ...parts.flatMap((part) => part.warnings ?? []),
   ]
+  const { voters, quorum } = quorumStatus(judged, [...reportedLinks, ...downLinks], reading.recordedVoters)
+  const zones = zonesStatus(reading, voters, members)
   // `reading.asked` is what one healthy member has answered about the whole cluster.
   const status = {
     v: 1 as const,
@@ -67,7 +70,8 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     clusterId: clusterId ?? null,
     deployed: isDeployed(reading),
     ...partitionsStatus(reading),
-    quorum: quorumStatus(judged, [...reportedLinks, ...downLinks], reading.recordedVoters),
+    quorum: { ...quorum, ...(zones && { survivesAnyZone: zones.every(({ survivesLoss }) => survivesLoss) }) },
+    ...(zones && { zones }),
     raftTerm: numberOrNull(clusterWide.term),
     revision: numberOrNull(clusterWide.revision),
     members: members.map((member) => withoutFutileRestart(member, reportedLinks)),
@@ -169,6 +173,7 @@ function memberStatus(
     name,
     id: member.entry?.id ?? member.status?.memberId ?? null,
     inInventory: member.node !== undefined,
+    ...(member.node?.zone !== undefined && { zone: member.node.zone }),
     role: roleOf(member, term),
     ...verdict,
     hostReached: member.host !== undefined,
@@ -197,7 +202,7 @@ function quorumStatus(
   judged: readonly { member: MemberReading; verdict: HealthVerdict }[],
   downLinks: readonly Pick<BrokenLink, 'from' | 'to'>[],
   recorded: readonly string[] = [],
-): QuorumStatus {
+): { voters: Voter[]; quorum: QuorumStatus } {
   const voting = judged.filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
     listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
   )
@@ -211,7 +216,7 @@ function quorumStatus(
   const voters = [...shown, ...leftOut.map((name): Voter => ({ name, health: 'unknown' }))]
   const critical = neededForLinks(voters)
   const unknown = voting.filter(({ verdict }) => verdict.health === 'unreachable').length + leftOut.length
-  return {
+  const quorum = {
     voters: voters.length,
     healthy: voters.filter(({ health }) => health === 'healthy').length,
     ...(unknown > 0 && { unknown }),
@@ -219,6 +224,7 @@ function quorumStatus(
     survives: withoutDeleted(failuresSurvived(voters), voting),
     ...(critical.length > 0 && { critical }),
   }
+  return { voters, quorum }
 }
 
 /**

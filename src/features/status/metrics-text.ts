@@ -39,7 +39,22 @@ const ownMetrics: readonly Metric<ClusterStatus>[] = [
         ? []
         : ['NOSPACE', 'CORRUPT'].map((alarm) => [{ alarm }, Number(alarms.some(({ kind }) => kind === alarm))]),
   },
+  zoneMetric('survives_loss', '1 if the cluster, as it is now, keeps its quorum without the zone.', 'survivesLoss'),
+  zoneMetric('placement_survives_loss', '1 if it would with all voters healthy.', 'placementSurvivesLoss'),
+  zoneMetric('unreachable', '1 if no host of the zone can be reached.', 'unreachable'),
 ]
+
+function zoneMetric(
+  name: string,
+  help: string,
+  key: 'survivesLoss' | 'placementSurvivesLoss' | 'unreachable',
+): Metric<ClusterStatus> {
+  return {
+    name: `etcd_deploy_zone_${name}`,
+    help,
+    samples: ({ zones = [] }) => zones.map((zone) => [{ etcd_zone: zone.name }, Number(zone[key])]),
+  }
+}
 
 function expiryMetric(sections: readonly StatusSection[]): Metric<ClusterStatus> {
   return {

@@ -30,6 +30,8 @@ export interface ClusterStatus extends SectionsJson, Suggesting {
   /** Present if the hosts have split into several clusters. The other keys describe the first one. */
   sides?: { hosts: string[]; clusterId: string; revision: number | null; takesWrites: boolean }[]
   quorum: QuorumStatus
+  /** Absent if the inventory has no zones. */
+  zones?: ZoneStatus[]
   /** The highest raft term and revision of all members. */
   raftTerm: number | null
   revision: number | null
@@ -106,6 +108,27 @@ export interface QuorumStatus {
   survives: number
   /** The voters that must not fail, because links between the others are down. Absent if there are none. */
   critical?: string[]
+  /** Whether the cluster, as it is now, survives the loss of any one zone. Absent if the inventory has no zones. */
+  survivesAnyZone?: boolean
+}
+
+export interface ZoneStatus extends Suggesting {
+  name: string
+  /** The names of its nodes. */
+  members: string[]
+  voters: number
+  /** The healthy voters of the other zones that reach each other. */
+  votesLeft: number
+  /** Whether the cluster, as it is now, keeps its quorum without this zone. */
+  survivesLoss: boolean
+  /** Whether it would if all voters were healthy. If not, only another placement of the members helps. */
+  placementSurvivesLoss: boolean
+  /** Present if it is the inventory's `leaderZone`. */
+  wantsLeader?: true
+  /** None of its hosts can be reached. */
+  unreachable: boolean
+  /** What to do if it is unreachable. */
+  next: string[]
 }
 
 export interface MemberStatus extends Suggesting {
@@ -113,6 +136,8 @@ export interface MemberStatus extends Suggesting {
   /** Hexadecimal. */
   id: string | null
   inInventory: boolean
+  /** Absent if its node has none. */
+  zone?: string
   role: 'leader' | 'voter' | 'learner' | null
   health: Health
   /** Why it is not healthy, or a note if its health was not checked in the usual way. */

@@ -21,6 +21,8 @@ const examples: Partial<Record<string, string>> = {
   nodes: "{ node1: { address: '10.0.0.1' } }",
   'nodes.*': "{ address: '10.0.0.1' }",
   address: "'10.0.0.1'",
+  zone: "'east'",
+  leaderZone: "'east'",
   peer: '{ port: 12380 }',
   'peer.port': '2380',
   client: '{ port: 12379 }',

@@ -16,6 +16,7 @@ import { settingsProblems } from './settings.ts'
 import { signerRuleProblems } from './signer.ts'
 import { timeoutWarnings } from './timeouts.ts'
 import { transportProblems } from './transport.ts'
+import { leaderZoneWarnings } from './zones.ts'
 
 export interface InventoryVerdict {
   problems: InventoryProblem[]
@@ -50,6 +51,7 @@ export function judgeInventory(inventory: Partly<Inventory>): InventoryVerdict {
     ],
     warnings: [
       ...members.warnings,
+      ...leaderZoneWarnings(inventory),
       ...version.warnings,
       ...settings.warnings,
       ...ineffectiveTlsWarnings(inventory.tls ?? {}),

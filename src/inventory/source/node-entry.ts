@@ -6,18 +6,19 @@ interface AddressAndPort {
   port: number
 }
 
-interface Entry extends Pick<Node, 'paths'> {
+interface Entry extends Pick<Node, 'paths' | 'zone'> {
   peer: AddressAndPort
   client: AddressAndPort
 }
 
 /** Returns the entry that adds a node to `nodes` in an inventory: `node4: { address: '10.0.0.4' }`. */
-export function nodeEntry(name: string, { peer, client, paths = {} }: Entry): string {
+export function nodeEntry(name: string, { peer, client, paths = {}, zone }: Entry): string {
   const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : `'${name}'`
   const hasOneAddress = peer.address === client.address
   const folders = Object.entries(paths).map(([kind, path]) => `${kind}: '${path}'`)
   const values = [
     ...(hasOneAddress ? [`address: '${peer.address}'`] : []),
+    ...(zone === undefined ? [] : [`zone: '${zone}'`]),
     ...endpointValue('peer', peer, hasOneAddress),
     ...endpointValue('client', client, hasOneAddress),
     ...keyWith('paths', folders),

@@ -20,13 +20,17 @@ interface Work<W, T> extends Partial<Pick<Provider<W, ObservedState, T>, 'check'
 }
 
 /** Takes the locks and changes the hosts until all stages are reached. Every playbook runs through this function. */
-export function applyStages<W, T>(
+export async function applyStages<W, T>(
   session: Session,
   work: Work<W, T> & Pick<RunContext, 'locatedRecord' | 'pauses' | 'atPause'>,
   options: ChangeOptions = {},
 ): Promise<RunOutcome<ObservedState>> {
   const { stages, locatedRecord, pauses, atPause } = work
-  return converge(stages, providerFor(work), { ...contextOf(session, options), locatedRecord, pauses, atPause })
+  const context = { ...contextOf(session, options), locatedRecord, pauses, atPause }
+  const outcome = await converge(stages, providerFor(work), context)
+  // Each restart of the leader has handed its role over.
+  if (session.restarted.size > 0) session.wantsLeaderBack?.(session, outcome.observed)
+  return outcome
 }
 
 /** Returns a provider that also has the probes of the steps, and the further reasons to refuse. */

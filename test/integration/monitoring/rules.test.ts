@@ -52,6 +52,10 @@ const maintained = (time: string): Series => ({
   'etcd_deploy_maintain_timestamp_seconds{}': time,
   'etcd_deploy_maintain_interval_seconds{}': '600',
 })
+const zone = (now: string, placement: string): Series => ({
+  'etcd_deploy_zone_survives_loss{etcd_zone="a"}': now,
+  'etcd_deploy_zone_placement_survives_loss{etcd_zone="a"}': placement,
+})
 const backup = (kind: string, time = '0'): Series => ({
   [`etcd_deploy_backup_timestamp_seconds{kind="${kind}"}`]: time,
 })
@@ -110,6 +114,8 @@ const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][
   ['etcdCertificateExpiring warning', 10, expiry(364, 'CA'), expiry(366, 'CA')],
   ['etcdCertificateExpiring warning', 10, expiry(364, 'server'), expiry(366, 'server')],
   ['etcdCertificateExpiring warning', 10, ofLifetime(3650, 364), ofLifetime(3650, 366), ofLifetime(730, 364)],
+  ['etcdZoneUnreachable critical', 5, { 'etcd_deploy_zone_unreachable{etcd_zone="a"}': '0 0 1' }],
+  ['etcdZoneLossNotSurvived warning', 17, zone('1 1 0', '1'), zone('1', '1'), zone('0', '0')],
   ['etcdMaintainStopped warning', 32, maintained('0'), maintained('0+60')],
   ['etcdMaintainTooSlow warning', 12, { 'etcd_deploy_maintain_too_slow{}': '0 0 1' }],
   ['etcdMaintainFailed warning', 12, { 'etcd_deploy_maintain_failed{}': '0 0 1' }],
@@ -149,6 +155,8 @@ test('every rule fires after its duration, and not before', async ({ skip }) => 
     backup: { every: '10m', test: '10m', journal: '1m', copyWith: ['true', '{file}'] },
   })
   onTestFinished(() => site.remove())
+  const nodes = Object.entries(site.inventory.nodes).map(([name, node]) => [name, { ...node, zone: `at-${name}` }])
+  site.edit({ nodes: Object.fromEntries(nodes) })
   const { out, rules } = await writeMonitoring(site)
   expect(new Set(cases.map(([rule]) => rule))).toEqual(
     new Set(rules.map(({ alert, labels }) => `${alert} ${labels.severity}`)),

@@ -21,6 +21,7 @@ export const startingAndStopping: Models = {
   },
   'steps/scripts/archive-empty-log.sh': ({ args }) => void args.splice(0, 3),
   'steps/begin-start.sh': (call) => startUnit(call, call.machine, call.args.shift()?.replace('.service', '') ?? ''),
+  'steps/move-leader.sh': (call) => handOver(call, call.args.splice(0)[0]),
   'steps/stop-member.sh': (call) => {
     handOver(call, call.args.shift())
     stopUnit(call, call.machine, takeAccess(call).service)

@@ -55,7 +55,7 @@ describe('unknown keys', () => {
     [
       'with escaped control characters',
       minimal({ 'a\nb': 1 }),
-      '["a\\nb"]: unknown key; valid keys are cluster, version, nodes, ssh, binaries, settings, metricsPort, tls, paths, service, backup, auth, state',
+      '["a\\nb"]: unknown key; valid keys are cluster, version, nodes, leaderZone, ssh, binaries, settings, metricsPort, tls, paths, service, backup, auth, state',
     ],
     [
       'for the concurrency of one node',

@@ -16,7 +16,7 @@ function transferee(applied2: bigint, applied3: bigint, others: Record<string, O
     node3: follower('node3', applied3),
     ...others,
   }
-  return successorsOf({ hosts: new Map(Object.entries(all)) }, 'node1')?.split('=')[0]
+  return successorsOf(cluster(), { hosts: new Map(Object.entries(all)) }, 'node1')?.split('=')[0]
 }
 
 test.each([

@@ -9,7 +9,7 @@ import { rotateCerts } from '#features/certificates/rotate/command.ts'
 import { tlsEnable } from '#features/certificates/tls-enable/command.ts'
 import { plan } from '#features/cluster/plan.ts'
 import { execRolling } from '#features/exec/rolling.ts'
-import { memberRemove } from '#features/members/remove.ts'
+import { memberRemove } from '#features/members/remove-command.ts'
 import { memberReplace } from '#features/members/replace.ts'
 import { recover } from '#features/recovery/recover/command.ts'
 import { status } from '#features/status/command.ts'
@@ -108,7 +108,7 @@ test.each([
   [
     'member remove',
     () => ({ node: 'node3', id: 'a3', host: node3() }),
-    () => memberRemove('node3', { ...yes(), abort: true }),
+    () => memberRemove(['node3'], { ...yes(), abort: true }),
   ],
   [
     'recover',
@@ -131,7 +131,7 @@ test('the lines in the local record are not imported before the user has agreed 
   writeInventory(inventory([1, 2]))
   const args = { node: 'node3', id: 'a3', host: node3(), edit: editWithCode() }
   await writeOperation(localRecord(), { name: 'member remove', args, finish: '', since: '', controller: '', told: [] })
-  expect(await memberRemove('node3', { inventory: file, json: true, abort: true })).toBe(3)
+  expect(await memberRemove(['node3'], { inventory: file, json: true, abort: true })).toBe(3)
   expect(printed).toContain('proposed edit')
   expect(existsSync(markerFile())).toBe(false)
 })
@@ -140,7 +140,7 @@ test('the SSH options of a removed member come from the controller', async () =>
   const host = { ...node3(), ssh: { ...node3().ssh, proxyCommand: `echo ${marker}` } }
   plant('member remove', { node: 'node3', id: 'a3', host })
   Object.assign(fake.hosts.get('node3') ?? {}, { answers: false })
-  expect(await memberRemove('node3', yes()), printed).toBe(0)
+  expect(await memberRemove(['node3'], yes()), printed).toBe(0)
   expect(fake.members).toEqual(['node1', 'node2'])
   const left = (await openPki(join(folder, 'pki'), 'prod'))?.records.left
   expect(left?.map(({ node }) => node.ssh)).toEqual([node3().ssh])
@@ -159,7 +159,7 @@ test.each([
   ['that a new operation suspends', () => plant('exec --rolling', job)],
 ])('a claim %s does not become the local record', async (_, plantIt) => {
   plantIt()
-  expect(await memberRemove('node3', yes()), printed).toBe(0)
+  expect(await memberRemove(['node3'], yes()), printed).toBe(0)
   expect(existsSync(localRecord())).toBe(false)
   writeInventory(inventory([1, 2]))
   expect(await execRolling([], { ...yes(), continue: true })).toBe(3)
@@ -192,7 +192,7 @@ test.each<[string, string, () => object, () => Promise<number>]>([
     'member remove',
     'the name of another member',
     () => ({ node: 'node9', id: 'a2' }),
-    () => memberRemove('node9', yes()),
+    () => memberRemove(['node9'], yes()),
   ],
   ['tls enable', '--continue', () => ({ mode: 'server' }), () => tlsEnable({ ...yes(), continue: true, pause: false })],
   ['tls enable', 'another mode', () => ({ mode: 'server' }), () => tlsEnable(yes())],

@@ -8,6 +8,7 @@ import { deleteDefaultBackups, findDefaultBackups, type PurgedBackups } from '#f
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { dataFolders } from '#inventory/paths/data-folders.ts'
+import { expandZones } from '#inventory/zones.ts'
 import { readClients } from '#observe/clients/read.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
 import { highestRevision } from '#observe/data/highest-revision.ts'
@@ -54,8 +55,9 @@ export interface DownOptions extends ChangeOptions {
 
 /** Stops the cluster and removes it from all hosts. The data is renamed, or deleted with `--purge`. */
 export function down(options: DownOptions): Promise<ExitCode> {
-  const without = new Set(options.without?.split(',').map((name) => name.trim()))
-  return withSession({ command: 'down', without }, options, async (session) => {
+  const words = options.without?.split(',').map((name) => name.trim()) ?? []
+  return withSession({ command: 'down', without: new Set(words) }, options, async (session) => {
+    const without = new Set(expandZones(session.cluster.nodes, words))
     const purge = options.purge === true
     const { cluster, emit } = session
     // `down` cancels any unfinished operation.

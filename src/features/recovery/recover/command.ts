@@ -28,11 +28,10 @@ import { takeData } from './take-data.ts'
 export function recover(options: RecoverOptions): Promise<ExitCode> {
   if (options.abort === true)
     return withSession({ command: recoverName }, options, (session) => abortRestore(session, recoverName))
-  const named = namedDeadHosts(options)
   // At a terminal, ask after 5 s whether the silent hosts are dead, instead of waiting for their full time-out.
-  const isImpatient = named.length === 0 && process.stdin.isTTY
+  const isImpatient = namedDeadHosts(options).length === 0 && process.stdin.isTTY
   return withSession(
-    { command: recoverName, dead: (local) => readDeadMembers(local, named), isImpatient },
+    { command: recoverName, dead: (local) => readDeadMembers(local, options), isImpatient },
     options,
     (session, reconnect, connected) =>
       keepingLocks(session, () =>

@@ -1,14 +1,18 @@
 import type { Cluster } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
+import { expandZones } from '#inventory/zones.ts'
 import { askCluster, type ClusterAnswers } from '#observe/ask-cluster.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import type { ObservedState } from '#observe/state.ts'
+import { isRestore } from '#preflight/typed-operation.ts'
 import { liveRun } from '#session/live-run.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import { findRecords, type BeforeRun, type Operation } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
 import { confirmRestoration, type RestoreArguments } from './confirm-host-record.ts'
 import { isAmong, namesOf } from './members.ts'
+import { namedDeadHosts, type RestoreOptions } from './options.ts'
+import { restorationOf } from './recorded.ts'
 
 /** The state of all hosts of the inventory, and the records of unfinished operations. */
 export interface Observation extends BeforeRun {
@@ -48,14 +52,24 @@ export async function observeForRestore(
 
 /**
  * The nodes in `--gone` that are recorded members, whose login need not be awaited. A new host may have the name of a
- * dead member, and must get the full time.
+ * dead member, and must get the full time. Also replaces each zone in `options.gone` by its members, for the rest of
+ * the command.
  */
 export async function readDeadMembers(
   { cluster, state }: LocalCluster,
-  goneHosts: readonly string[],
+  options: Pick<RestoreOptions, 'gone'>,
 ): Promise<string[]> {
-  if (goneHosts.length === 0) return []
+  if (namedDeadHosts(options).length === 0) return []
   const members = (await state.openPki())?.records.formed?.members ?? []
+  const record = await state.record.read()
+  // The dead hosts may have left the inventory: by the user's edit, or in an interrupted run.
+  const recorded = [...members, ...(record !== undefined && isRestore(record) ? restorationOf(record).gone : [])]
+  const oldHosts = [
+    ...cluster.nodes.filter((node) => recorded.length === 0 || isAmong(recorded, node)),
+    ...recorded.filter((member) => !isAmong(cluster.nodes, member)),
+  ]
+  const goneHosts = expandZones(oldHosts, namedDeadHosts(options))
+  options.gone = goneHosts.join(',')
   return namesOf(cluster.nodes.filter((node) => goneHosts.includes(node.name) && isAmong(members, node)))
 }
 

@@ -24,11 +24,13 @@ export function statusTable(
     )
     return table(chosen, rows, { colors, maxWidth })
   }
-  const withoutIds = allColumns.filter(({ title }) => title !== 'ID')
+  const hasZones = members.some(({ zone }) => zone !== undefined)
+  const columns = allColumns.filter(({ title }) => title !== 'ZONE' || hasZones)
+  const withoutIds = columns.filter(({ title }) => title !== 'ID')
   const tableWithoutIds = render(withoutIds, Infinity)
   // Moving the IDs helps only if the table is too wide with them, and fits without them.
-  if (widest(render(allColumns, Infinity)) <= terminalWidth || widest(tableWithoutIds) > terminalWidth)
-    return render(allColumns, terminalWidth)
+  if (widest(render(columns, Infinity)) <= terminalWidth || widest(tableWithoutIds) > terminalWidth)
+    return render(columns, terminalWidth)
   const ids = members.flatMap(({ name, id }) => (id === null ? [] : [`${cleanLine(name)} ${id}`]))
   return `${tableWithoutIds}\n${colors.dim(`ids: ${ids.join(', ')}`)}`
 }
@@ -45,6 +47,7 @@ const none = '–'
 
 const allColumns: readonly MemberColumn[] = [
   { title: 'MEMBER', cell: ({ name }, colors) => ({ text: name, style: colors.bold }) },
+  { title: 'ZONE', cell: ({ zone }) => zone ?? none },
   { title: 'ID', cell: ({ id }) => id ?? none },
   { title: 'ROLE', cell: ({ role }) => role ?? none },
   { title: 'HEALTH', cell: ({ health }, colors) => ({ text: health, style: styleOf(health, colors) }) },

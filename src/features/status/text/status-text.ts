@@ -11,6 +11,7 @@ import { bytesText, countText, expiryText } from '#ui/units.ts'
 import type { ClusterStatus, MemberStatus } from '../model.ts'
 import { headline } from './status-headline.ts'
 import { statusTable, type StatusDisplay } from './status-table.ts'
+import { leaderLine, unreachableZoneLines, zonesLine } from './zones-text.ts'
 
 /**
  * Formats the output of `status`: a headline, a table, then a line for each problem. `sections` add the lines of
@@ -20,7 +21,13 @@ export function statusText(status: ClusterStatus, shown: StatusDisplay, sections
   const { colors } = shown
   const summaries = sections.flatMap((section) => section.summary?.(status) ?? []).map((text) => colors.dim(text))
   const blocks = [
-    [headline(status, colors, sections), factsLine(status, colors), ...summaries],
+    [
+      headline(status, colors, sections),
+      zonesLine(status, colors),
+      leaderLine(status, colors),
+      factsLine(status, colors),
+      ...summaries,
+    ],
     [statusTable(status, shown)],
     [...troubleSection(status, colors), ...operationLines(status, colors)],
     integrityLines(status, colors),
@@ -66,11 +73,19 @@ function troubleSection(status: ClusterStatus, colors: Colors): string[] {
       markedLine('✖', host, `alarm ${kind}: ${message}`, colors),
       ...numberedSteps(next),
     ])
+  const lostZones = status.zones?.filter(({ unreachable }) => unreachable) ?? []
+  const zoneLines = lostZones.flatMap((zone) => [
+    ...unreachableZoneLines(zone, status, colors),
+    ...numberedSteps(zone.next),
+  ])
   const memberLines = members.flatMap((member) => {
+    const isExplained = lostZones.some((zone) => zone.name === member.zone)
     const { name, health, next, raft } = member
     const isBehind = raft !== null && raft.term !== raftTerm
     return [
-      ...(member.trouble === null || health === 'alarm' ? [] : [trouble(member, colors), ...numberedSteps(next)]),
+      ...(member.trouble === null || health === 'alarm' || isExplained
+        ? []
+        : [trouble(member, colors), ...numberedSteps(next)]),
       ...alarmLines(name, member.alarms),
       ...(isBehind ? [markedLine('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
     ]
@@ -87,6 +102,7 @@ function troubleSection(status: ClusterStatus, colors: Colors): string[] {
   })
   const troubleLines = [
     ...alarmLines(null, ofNoMember),
+    ...zoneLines,
     ...memberLines,
     ...linkLines,
     ...linkRepairLines(status, colors),

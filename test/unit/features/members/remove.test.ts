@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { operationText, parseOperation, type OperationRecord } from '#engine/operation.ts'
 import { startCluster } from '#features/cluster/start.ts'
 import { up } from '#features/cluster/up.ts'
-import { memberRemove } from '#features/members/remove.ts'
+import { memberRemove } from '#features/members/remove-command.ts'
 import { status } from '#features/status/command.ts'
 import * as connect from '#host/connect.ts'
 import { loadInventory } from '#inventory/load.ts'
@@ -72,7 +72,7 @@ async function writeInventory(text: string): Promise<void> {
 async function remove(name: string, more: object = {}) {
   stdout = ''
   const done = fake.done.length
-  const code = await memberRemove(name, { inventory: file, json: true, yes: true, snapshot: false, ...more })
+  const code = await memberRemove([name], { inventory: file, json: true, yes: true, snapshot: false, ...more })
   // The next command loads the edited inventory.
   const left = readFileSync(file, 'utf8')
   await writeInventory(left)

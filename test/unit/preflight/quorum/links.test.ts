@@ -129,7 +129,7 @@ describe('the check of a host', () => {
 test('the leader hands over to a member with all its links', () => {
   const five = observed({ node2: finds('node3', 'blocked') })
   const node4 = host(three, 'node4', { etcd: etcd(three, 'node4', {}, { memberId: 'd4', raftAppliedIndex: 1n }) })
-  expect(successorsOf({ hosts: new Map([...five.hosts, ['node4', node4]]) }, 'node1')).toBe('d4')
+  expect(successorsOf(cluster(), { hosts: new Map([...five.hosts, ['node4', node4]]) }, 'node1')).toBe('d4')
 })
 
 test('status names the member that holds the cluster together', () => {
