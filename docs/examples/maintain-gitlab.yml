@@ -6,7 +6,7 @@
 # Its protected variables are DEPLOY_KEY_FILE, of the type File, with the private SSH key and a final line break, and ETCD_STATE_PASSPHRASE.
 maintain:
   # The runner must reach the hosts by SSH.
-  image: node:24
+  image: node:26
   rules:
     - if: $CI_PIPELINE_SOURCE == "schedule"
   resource_group: etcd

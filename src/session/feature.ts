@@ -9,6 +9,7 @@ import type { Emit } from '#engine/events.ts'
 import type { LockLog } from '#host/host.ts'
 import type { DeclaresHostRecord } from '#observe/claim-rules.ts'
 import type { ObservedState } from '#observe/state.ts'
+import type { FindNeeded } from './operation/for-edit.ts'
 import type { RecordedOperation } from './operation/recorded.ts'
 import type { BeforeChange } from './operation/snapshot-before.ts'
 import type { Session } from './session.ts'
@@ -54,6 +55,8 @@ export interface OperationKind extends DeclaresHostRecord {
    * run the operation's stages nor cancel it.
    */
   load?(): Promise<RecordedOperation>
+  /** For `plan`: loads the function that finds the edits of the inventory which this operation applies. */
+  forEdit?: () => Promise<FindNeeded>
 }
 
 /** Returns all features. The program registers them when it starts. */

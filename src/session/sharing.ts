@@ -55,6 +55,11 @@ export interface Sharing {
    */
   readonly notFetched: DeployError | undefined
   /**
+   * The inventory file is known to lack changes that a colleague has applied. This is false if it may be an edit of the
+   * applied one, as in a new checkout.
+   */
+  readonly isInventoryOld: boolean
+  /**
    * Called before a run makes the hosts match the inventory: all of it, or only its certificates. Refuses if the state
    * could not be stored, and asks before the run undoes the inventory of another administrator.
    */

@@ -3,7 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
-import type { Cluster } from '#inventory/model.ts'
+import type { Cluster, Endpoints, Node } from '#inventory/model.ts'
 import { onlyEndpoints, sameEndpoints, type Move } from '#inventory/move.ts'
 import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { observeHosts } from '#observe/hosts.ts'
@@ -138,10 +138,7 @@ async function recordToContinue(
 
 /** Computes the moves from the arguments; without any, from the differences between the inventory and the hosts. */
 function askedMoves(options: ChangeIpOptions, cluster: Cluster, observed: ObservedState): Move[] {
-  const currentEndpoints = (node: Cluster['nodes'][number]) => {
-    const hostState = reached(observed, node.name)
-    return (hostState && endpointsOn(cluster, hostState)) ?? onlyEndpoints(node)
-  }
+  const currentEndpoints = (node: Node) => endpointsOnHost(cluster, node, observed)
   const requested = requestedMovesOf(options, cluster, (node) => [node, currentEndpoints(node)])
   if (requested.length > 0 || options.map !== undefined) {
     const moves = movesOf(cluster, requested, currentEndpoints)
@@ -149,9 +146,19 @@ function askedMoves(options: ChangeIpOptions, cluster: Cluster, observed: Observ
     // still has the old one. Then take the old addresses from the inventory (`onlyEndpoints`) instead of the hosts.
     return moves.length > 0 || hasQuorum(cluster, observed) ? moves : movesOf(cluster, requested, onlyEndpoints)
   }
+  return movesInInventory(cluster, observed)
+}
+
+/** The moves from the endpoints that the hosts' settings have to those of the inventory. */
+export function movesInInventory(cluster: Cluster, observed: ObservedState): Move[] {
   return cluster.nodes
-    .map((node) => ({ node: node.name, from: currentEndpoints(node), to: onlyEndpoints(node) }))
+    .map((node) => ({ node: node.name, from: endpointsOnHost(cluster, node, observed), to: onlyEndpoints(node) }))
     .filter(({ from, to }) => !sameEndpoints(from, to))
+}
+
+function endpointsOnHost(cluster: Cluster, node: Node, observed: ObservedState): Endpoints {
+  const hostState = reached(observed, node.name)
+  return (hostState && endpointsOn(cluster, hostState)) ?? onlyEndpoints(node)
 }
 
 /**

@@ -19,6 +19,7 @@ export const addresses: Feature = {
         ({ moves }) => words`change-ip ${changeArguments(moves) ?? []}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedAddressChange,
+      forEdit: async () => (await import('./for-edit.ts')).neededAddressChange,
     },
   },
 }

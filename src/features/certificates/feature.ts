@@ -28,6 +28,7 @@ export const certificates: Feature = {
         ({ mode }) => words`tls enable --mode ${mode}`,
       ),
       load: async () => (await import('./tls-enable/recorded.ts')).recordedTlsEnable,
+      forEdit: async () => (await import('./tls-enable/for-edit.ts')).neededTls,
     },
   },
   status: async () => [

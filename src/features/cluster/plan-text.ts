@@ -1,4 +1,5 @@
 import { withoutNewFiles } from '#base/diff.ts'
+import { suggestionsIn } from '#base/suggest.ts'
 import type { Colors } from '#ui/colors.ts'
 import { diffPrinter } from '#ui/diff.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -16,36 +17,71 @@ interface PlannedChange {
   takesDown?: string | undefined
 }
 
-/** Formats the changes that `up` would make. `inPki` lists the files that it would first create in `pki/`. */
-export function planText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
+/** One command, and the changes that it would make. */
+export interface PlannedCommand {
+  /** The command as the user types it. */
+  line: string
+  /** What it does besides these changes. */
+  notes: readonly string[]
+  waves: readonly PlannedWave[]
+}
+
+export interface Plan {
+  /** What the commands would create in `pki/`. */
+  inPki: readonly string[]
+  /** In the order in which they must run. */
+  commands: readonly PlannedCommand[]
+  /** The plan needs other commands than the usual one, so its text names them. */
+  namesCommands?: boolean
+}
+
+/** Formats the changes that the commands would make. */
+export function planText({ inPki, commands, namesCommands = false }: Plan, colors: Colors): string {
+  const waves = commands.flatMap((command) => command.waves)
   if (waves.length + inPki.length === 0) return `${colors.green('✔')} Nothing to change: the hosts match the inventory.`
   const printDiffs = diffPrinter(colors)
   const controllerLines = inPki.length === 0 ? [] : [colors.bold('On this machine, in pki/'), `  ${inPki.join(', ')}`]
-  const lines = waves.flatMap((wave, index) => [
-    colors.bold(`Wave ${index + 1}`),
-    ...groupByChange(wave).flatMap((same) => [
-      ...heading(same, colors),
-      ...printDiffs(same).map((line) => `    ${line}`),
+  let waveNumber = 0
+  const lines = commands.flatMap(({ line, notes, waves: ofCommand }) => [
+    ...(namesCommands ? [colors.bold(`By ${line}`), ...notes.map((note) => `  ${cleanLine(note)}`)] : []),
+    ...ofCommand.flatMap((wave) => [
+      colors.bold(`Wave ${++waveNumber}`),
+      ...groupByChange(wave).flatMap((same) => [
+        ...heading(same, colors),
+        ...printDiffs(same).map((diffLine) => `    ${diffLine}`),
+      ]),
     ]),
   ])
-  const restarts = waves.flat().flatMap((change) => change.takesDown ?? [])
-  const ending =
-    restarts.length === 0 ? 'No member restarts.' : `Members that restart, in this order: ${restarts.join(', ')}.`
   const changes = waves.flat()
   const hosts = new Set(changes.map(({ host }) => host)).size
   const count = changes.length === 0 ? '' : `${countText(changes.length, 'change')} on ${countText(hosts, 'host')}. `
-  return [...controllerLines, ...lines, `${count}${ending}`].join('\n')
+  const toRun = namesCommands ? ['To apply it, run:', ...commands.map(({ line }) => `  ${line}`)] : []
+  return [...controllerLines, ...lines, `${count}${restartsText(changes)}`, ...toRun].join('\n')
 }
 
 /**
  * Like `planText`, but without the contents of new files: on empty hosts, they fill hundreds of lines and hide the
  * steps.
  */
-export function briefPlanText(inPki: readonly string[], waves: readonly PlannedWave[], colors: Colors): string {
-  const brief = waves.map((wave) => wave.map((change) => ({ ...change, diff: withoutNewFiles(change.diff) })))
-  const hidesFiles = waves.flat().some(({ diff = '' }) => diff !== (withoutNewFiles(diff) ?? ''))
+export function briefPlanText(plan: Plan, colors: Colors): string {
+  const commands = plan.commands.map((command) => ({
+    ...command,
+    waves: command.waves.map((wave) => wave.map((change) => ({ ...change, diff: withoutNewFiles(change.diff) }))),
+  }))
+  const changes = plan.commands.flatMap(({ waves }) => waves.flat())
+  const hidesFiles = changes.some(({ diff = '' }) => diff !== (withoutNewFiles(diff) ?? ''))
   const hint = hidesFiles ? `\n${colors.dim('With --verbose, the plan also shows the contents of new files.')}` : ''
-  return planText(inPki, brief, colors) + hint
+  return planText({ ...plan, commands }, colors) + hint
+}
+
+/** The order of a second round is not known, as it depends on who takes over from the leader in the first. */
+function restartsText(changes: readonly PlannedChange[]): string {
+  const restarts = changes.flatMap((change) => change.takesDown ?? [])
+  if (restarts.length === 0) return 'No member restarts.'
+  const byMember = [...Map.groupBy(restarts, (name) => name)]
+  if (byMember.length === restarts.length) return `Members that restart, in this order: ${restarts.join(', ')}.`
+  const counted = byMember.map(([name, { length }]) => `${name} ${['once', 'twice'][length - 1] ?? `${length} times`}`)
+  return `Members that restart, each time the leader last: ${counted.join(', ')}.`
 }
 
 /** Groups the hosts that get the same change. */
@@ -68,17 +104,29 @@ export interface PlanJson {
   v: 1
   type: 'plan'
   cluster: string
-  /** The files that `up` would first create in `pki/` on the controller. */
+  /** The files that the commands would create in `pki/` on the controller. */
   pki: readonly string[]
   /** Applied one after the other. The changes of one wave are applied at the same time. */
   waves: readonly PlannedWave[]
+  /** The commands that apply the plan, in their order. Each makes the next `waveCount` of the `waves`. */
+  commands: readonly { args: readonly string[]; waveCount: number; notes: readonly string[] }[]
   /** What could not be compared, so that `up` may change more. */
   notChecked?: readonly string[]
 }
 
-export function planJson(cluster: string, inPki: readonly string[], waves: readonly PlannedWave[]): PlanJson {
-  const planned = waves.map((wave) =>
-    wave.map(({ host, what, why, diff, takesDown }) => ({ host, what, why, diff, takesDown })),
-  )
-  return { v: 1, type: 'plan', cluster, pki: inPki, waves: planned }
+export function planJson(cluster: string, { inPki, commands }: Plan): PlanJson {
+  return {
+    v: 1,
+    type: 'plan',
+    cluster,
+    pki: inPki,
+    waves: commands.flatMap(({ waves }) =>
+      waves.map((wave) => wave.map(({ host, what, why, diff, takesDown }) => ({ host, what, why, diff, takesDown }))),
+    ),
+    commands: commands.map(({ line, notes, waves }) => ({
+      args: suggestionsIn(line)[0]?.args ?? [],
+      waveCount: waves.length,
+      notes,
+    })),
+  }
 }

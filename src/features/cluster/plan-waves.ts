@@ -6,35 +6,37 @@ import type { CommonOptions } from '#session/options.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { jsonText } from '#ui/json.ts'
-import { planJson, planText, type PlanJson } from './plan-text.ts'
+import { planJson, planText, type Plan, type PlanJson } from './plan-text.ts'
 
-/** Reads the hosts, runs the checks, and returns the changes that the stages would make, without applying any. */
-export async function planWaves<W, S, T>(
+/** Reads the hosts, and runs the checks that depend on them alone. */
+export async function checkedState<W, S, T>(session: Session, provider: Provider<W, S, T>): Promise<S> {
+  const observed = await observeWith(provider, { ...contextOf(session), probes: provider.probes })
+  refuse(session, provider.check(observed))
+  return observed
+}
+
+/** Runs the remaining checks, and returns the changes that the stages would make, without applying any. */
+export async function wavesOf<W, S, T>(
   session: Session,
   provider: Provider<W, S, T>,
   stages: readonly Stage<W, S, T>[],
-): Promise<{ observed: S; waves: Wave<S>[] }> {
-  const context = { ...contextOf(session), probes: provider.probes }
-  const observed = await observeWith(provider, context)
-  refuse(session, provider.check(observed))
+  observed: S,
+): Promise<Wave<S>[]> {
   const desired = await provider.prepare(observed, { purpose: 'plan' })
   if (desired === undefined) throw new Error('nothing was prepared')
   refuse(session, provider.checkDesired(desired, observed))
-  const waves = stages.flatMap((stage) =>
-    allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, desired, observed),
-  )
-  return { observed, waves }
+  return stages.flatMap((stage) => allWaves({ ...stage, steps: narrow(stage.steps, session.on) }, desired, observed))
 }
 
-/** Prints the plan on stdout. `inPki`: the changes in `pki/`. */
-export async function answerPlan<S>(
+/** Prints the plan on stdout. */
+export async function answerPlan(
   { cluster, answer }: Session,
   options: CommonOptions,
-  { inPki, waves, notChecked = [] }: { inPki: readonly string[]; waves: readonly Wave<S>[]; notChecked?: string[] },
+  { notChecked = [], ...plan }: Plan & { notChecked?: string[] },
   textOf = planText,
 ): Promise<void> {
-  const json: PlanJson = { ...planJson(cluster.name, inPki, waves), ...(notChecked.length > 0 && { notChecked }) }
+  const json: PlanJson = { ...planJson(cluster.name, plan), ...(notChecked.length > 0 && { notChecked }) }
   if (options.json === true) return answer(`${jsonText(json)}\n`)
-  answer(`${textOf(inPki, waves, await loadColorsFor('stdout'))}\n`)
+  answer(`${textOf(plan, await loadColorsFor('stdout'))}\n`)
   for (const what of notChecked) answer(`Not checked: ${what}.\n`)
 }

@@ -12,6 +12,7 @@ export const members: Feature = {
         ({ node }) => words`member add ${node}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedAddition,
+      forEdit: async () => (await import('./for-edit.ts')).neededAdditions,
     },
     'member remove': {
       claim: hostRecordRules(
@@ -19,6 +20,7 @@ export const members: Feature = {
         ({ node }) => words`member remove ${node}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedRemoval,
+      forEdit: async () => (await import('./for-edit.ts')).neededRemovals,
     },
     'member replace': {
       claim: hostRecordRules(

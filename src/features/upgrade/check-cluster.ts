@@ -11,11 +11,30 @@ import { memberAccess } from '#observe/etcdctl-shell.ts'
 import type { ObserveContext } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { firstProblems } from '#preflight/first-problems.ts'
 import type { Session } from '#session/session.ts'
+import { checkUpgrade } from './checks.ts'
+import { savedSnapshot } from './saved-snapshot.ts'
 import type { UpgradePath } from './upgrade-path.ts'
+import { checkV2Keys } from './v2-keys.ts'
+
+/** The reasons why these members cannot begin the upgrade. `more` is reported together with those of the releases. */
+export function checkClusterForUpgrade(
+  session: Session,
+  upgradePath: UpgradePath,
+  observed: ObservedState,
+  more: readonly Problem[] = [],
+): Promise<Problem[]> {
+  return firstProblems([
+    async () => [...checkUpgrade(session.cluster, observed, await savedSnapshot(session, upgradePath)), ...more],
+    () => checkV2Keys(session, upgradePath, observed),
+    () => checkAuthBeforeUpgrade(session, upgradePath, observed),
+    () => checkAlarmsBeforeUpgrade(session, observed),
+  ])
+}
 
 /** Refuses an upgrade from 3.4 to 3.5 with authentication, because etcd supports no rolling upgrade in this case. */
-export async function checkAuthBeforeUpgrade(
+async function checkAuthBeforeUpgrade(
   context: ObserveContext,
   { from, to }: UpgradePath,
   observed: ObservedState,
@@ -63,7 +82,7 @@ export async function checkAuthBeforeUpgrade(
 const checkAuthScript = shellFile(import.meta.url, './check-auth.sh')
 
 /** Refuses an upgrade during an alarm, because the cluster would reject writes also afterwards. */
-export async function checkAlarmsBeforeUpgrade(
+async function checkAlarmsBeforeUpgrade(
   { cluster, connections, signal }: Session,
   observed: ObservedState,
 ): Promise<Problem[]> {

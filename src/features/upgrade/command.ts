@@ -34,9 +34,10 @@ import { refuseEarly, refuseMismatch } from '#session/stages/preflight-run.ts'
 import { checkSameData } from '#session/stages/same-data.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { changedDefaults } from './changed-defaults.ts'
-import { checkAlarmsBeforeUpgrade, checkAuthBeforeUpgrade } from './check-cluster.ts'
-import { checkInstalled, checkOutdated, checkPath, checkUpgrade } from './checks.ts'
+import { checkClusterForUpgrade } from './check-cluster.ts'
+import { checkInstalled, checkOutdated, checkPath } from './checks.ts'
 import { wasReverted, editRelease, withRelease } from './edit-release.ts'
+import { restartNotes } from './force-raft-snapshot.ts'
 import { upgradeProbe } from './probe.ts'
 import { upgrading } from './recorded.ts'
 import { savedSnapshot } from './saved-snapshot.ts'
@@ -49,7 +50,7 @@ import {
   upgradePathTo,
   type UpgradePath,
 } from './upgrade-path.ts'
-import { checkV2Keys, needsEnableV2 } from './v2-keys.ts'
+import { needsEnableV2 } from './v2-keys.ts'
 
 const operationName = 'upgrade'
 
@@ -229,7 +230,9 @@ function planOf(
     needs: { leadsTo: desired.cluster },
     ask: async () => {
       const names = desired.cluster.nodes.map(({ name }) => name)
-      for (const message of isNew ? changedDefaults(desired.cluster, upgradePath) : [])
+      for (const message of isNew
+        ? [...restartNotes(upgradePath), ...changedDefaults(desired.cluster, upgradePath)]
+        : [])
         session.emit({ type: 'note', message })
       // Protections are safety flags that etcd-deploy turns on by default, at the next restart.
       const pending = pendingProtections(desired.cluster, observed)
@@ -253,7 +256,8 @@ function planOf(
           type: 'note',
           message: 'the cluster has keys of the v2 API, which etcd 3.4 serves only with enable-v2',
         })
-      const editing = { ...session, purpose: `restart the members with etcd ${upgradePath.to}` }
+      const first = upgradePath.past === undefined ? '' : 'twice, the second time '
+      const editing = { ...session, purpose: `restart the members ${first}with etcd ${upgradePath.to}` }
       const { cluster, isEdited } = await editRelease(editing, upgradePath.to, {
         beforeWriting: () => saveRecord(),
         enablesV2,
@@ -291,14 +295,9 @@ async function checkNewUpgrade(
   for (const message of cluster.warnings.filter((each) => !nodeCountWarnings.includes(each)))
     emit({ type: 'warning', message })
   refuse(desired, flawProblems((await desired.state.openPki())?.flaws ?? []))
+  const newerMembers = isReleaseOnCommandLine ? [] : checkOutdated(cluster, observed)
   const problems = await firstProblems([
-    async () => [
-      ...checkUpgrade(cluster, observed, await savedSnapshot(desired, upgradePath)),
-      ...(isReleaseOnCommandLine ? [] : checkOutdated(cluster, observed)),
-    ],
-    () => checkV2Keys(desired, upgradePath, observed),
-    () => checkAuthBeforeUpgrade(desired, upgradePath, observed),
-    () => checkAlarmsBeforeUpgrade(desired, observed),
+    () => checkClusterForUpgrade(desired, upgradePath, observed, newerMembers),
     () => checkSameData(desired, observed),
   ])
   // Download only if there is nothing worse than a warning.

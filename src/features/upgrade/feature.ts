@@ -18,6 +18,7 @@ export const upgrade: Feature = {
         ({ to }) => words`upgrade ${to}`,
       ),
       load: async () => (await import('./recorded.ts')).recordedUpgrade,
+      forEdit: async () => (await import('./for-edit.ts')).neededUpgrade,
     },
   },
 }

@@ -9,7 +9,7 @@ import { isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { hostChange } from '#steps/host-change.ts'
 import { restartStep } from '#steps/rolling-restart.ts'
-import { releaseOf } from './upgrade-path.ts'
+import { releaseOf, type UpgradePath } from './upgrade-path.ts'
 import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
 
 /**
@@ -30,6 +30,13 @@ export function snapshotStage(minIndex: bigint, steps: readonly EtcdStep[]): Etc
           !(needsSnapshot(hostState, minIndex) || hasV2Content(cluster, hostState)),
       ),
   }
+}
+
+/** Tells the user of the restarts in that stage, if the upgrade has it. */
+export function restartNotes({ to, past }: UpgradePath): string[] {
+  return past === undefined
+    ? []
+    : [`each member restarts twice: first for a snapshot of its log, which etcd ${to} may be unable to read otherwise`]
 }
 
 /** Keeps the current settings of running members, because those in the inventory are for the next release. */

@@ -1,6 +1,7 @@
 import type { FeatureFiles } from '#deployed/feature-files.ts'
 import type { CaChange } from '#desired/due-certificates.ts'
 import type { BinariesToPush } from '#desired/fetch-binaries.ts'
+import type { BootstrapState } from '#desired/formation.ts'
 import type { Renewal } from '#desired/renewal.ts'
 import type { RemovedMember, DesiredSnapshot, StageTarget } from '#desired/state.ts'
 import type { Emit } from '#engine/events.ts'
@@ -81,6 +82,11 @@ export interface ChangeRun extends ClusterChange {
    * cannot stop the run. The default is everything, or nothing if the run writes no files.
    */
   uses?: { binaries: boolean; secretsOf: readonly FeatureFiles[] }
+  /**
+   * For a plan that begins in a predicted state: the cluster that the real hosts have. A prediction lacks the data and
+   * the certificates from which that is decided, so it is not compared with `pki/` and the inventory again.
+   */
+  formation?: BootstrapState
   /** Replaces the usual way to get the binaries. */
   getBinaries?(run: ProviderOptions, observed: ObservedState): Promise<BinariesToPush | 'not-at-hand'>
 }

@@ -224,7 +224,9 @@ export class EtcdProvider implements ClusterProvider {
     const store = await this.#pki.open()
     const facts = { cluster, store, freshToken: restores?.prepared?.token ?? this.#freshToken, purpose }
     // `formation` says whether the cluster exists already, or must be bootstrapped.
-    const { formation, isPkiCurrent } = await decideFittingBootstrapState(this.#options, facts, observed)
+    const { formation, isPkiCurrent } = this.#options.formation
+      ? { formation: this.#options.formation, isPkiCurrent: true }
+      : await decideFittingBootstrapState(this.#options, facts, observed)
     if (store !== undefined && purpose === 'apply') await caChange?.moveTo(store, target, emit)
     // The pending work in `pki/`: certificates to issue, a cluster ID to record, and a new revocation list.
     const due = store === undefined ? [] : this.#pki.certificates.due(store, observed, cluster)

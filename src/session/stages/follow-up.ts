@@ -9,11 +9,14 @@ export interface FollowUp {
   check?(session: Session): Promise<void>
   /** Asks its questions if the stages are about to change a host. Otherwise, only `apply` asks them. */
   confirm?(session: Session, observed: ObservedState): Promise<void>
-  /** Returns the changes that `apply` would make. `reissued`: the clients for which the stages issue a certificate. */
+  /**
+   * Returns the changes that `apply` would make. `predicted`: the state after the operations that must run before `up`.
+   * `reissued`: the clients for which the stages issue a certificate.
+   */
   plan?(
     session: Session,
     options: ChangeOptions,
-    facts: { observed: ObservedState; reissued: readonly string[] },
+    facts: { observed: ObservedState; predicted: ObservedState; reissued: readonly string[] },
   ): Promise<Wave<unknown>[]>
   apply(session: Session, options: ChangeOptions, observed: ObservedState): Promise<unknown>
   /** Runs instead of `apply` if an earlier follow-up has failed, or the stages have paused for a client. */

@@ -7,11 +7,11 @@ import type { FollowUp } from '#session/stages/follow-up.ts'
 
 /** Restarts the members of an existing cluster with the protections that they lack, such as compaction. */
 export const protections: FollowUp = {
-  async plan(session, _, { observed }) {
-    const pending = toTurnOn(session, observed)
+  async plan(session, _, { predicted }) {
+    const pending = toTurnOn(session, predicted)
     return pending.length === 0
       ? []
-      : (await import('./turn-on.ts')).planProtections(session.cluster, observed, pending)
+      : (await import('./turn-on.ts')).planProtections(session.cluster, predicted, pending)
   },
   async apply(session, options, observed) {
     const pending = toTurnOn(session, observed)

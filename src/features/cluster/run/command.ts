@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path'
 
 import { exitCode, usageError, combineErrors, type ExitCode } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
+import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { loadModule } from '#inventory/loading/module.ts'
 import type { ObservedState } from '#observe/state.ts'
@@ -16,7 +17,7 @@ import { openProvider, type ClusterProvider } from '#session/stages/etcd-provide
 import { revokeUnusedKeys } from '#session/stages/revoke-unused-keys.ts'
 import { keepingLocks } from '#session/with-locks.ts'
 import type { Playbook } from '#steps/playbook.ts'
-import { answerPlan, planWaves } from '../plan-waves.ts'
+import { answerPlan, checkedState, wavesOf } from '../plan-waves.ts'
 import { providerOfHosts } from './provider-of-hosts.ts'
 import { playbookProblems } from './validate-playbook.ts'
 import { checkedStage } from './validate-step.ts'
@@ -38,8 +39,13 @@ export function runPlaybook(path: string, options: RunPlaybookOptions): Promise<
       const { stages } = playbook
       const check = (observed: ObservedState): Problem[] => playbook.check?.(session.cluster, observed) ?? []
       if (options.dryRun === true) {
-        const { observed, waves } = await planWaves(session, providerFor({ stages, provider, check }), stages)
-        await answerPlan(session, options, { inPki: await toBeMade(observed), waves })
+        const planner = providerFor({ stages, provider, check })
+        const observed = await checkedState(session, planner)
+        const waves = await wavesOf(session, planner, stages, observed)
+        const inPki = await toBeMade(observed)
+        const line = suggest`run ${path} ${options.on !== undefined && ['--on', options.on]}`
+        const commands = waves.length + inPki.length === 0 ? [] : [{ line, notes: [], waves }]
+        await answerPlan(session, options, { inPki, commands })
         return exitCode.done
       }
       // Administrators may share `pki/` and the inventory (`sharing`). As the playbook may install certificates, check

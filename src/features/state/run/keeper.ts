@@ -68,6 +68,11 @@ export class Keeper implements Sharing, LockKeeper {
     return commandTraits(this.#command).kind === 'repairs'
   }
 
+  get isInventoryOld(): boolean {
+    const difference = this.inventory.standing.outdated?.difference
+    return difference === 'old' || difference === 'old and edited'
+  }
+
   /** Remembers the state and the files at the start of the work, to detect changes later. */
   async begin(syncStatus?: SyncStatus): Promise<void> {
     const { local } = this.#parts

@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest'
 
+import { suggest } from '#base/suggest.ts'
 import { unifiedDiff } from '#desired/unified-diff.ts'
-import { briefPlanText, planJson, planText } from '#features/cluster/plan-text.ts'
+import { briefPlanText, planJson, planText, type Plan, type PlannedCommand } from '#features/cluster/plan-text.ts'
 import { noColors } from '#ui/colors.ts'
 
 const hosts = ['node1', 'node2', 'node3']
@@ -16,8 +17,12 @@ const change = (host: string, diff?: string) => ({
   why: 'missing',
   ...(diff === undefined ? {} : { diff }),
 })
+const planOfUp = (inPki: string[], waves: PlannedCommand['waves']): Plan => ({
+  inPki,
+  commands: [{ line: suggest`up`, notes: [], waves }],
+})
 const lines = (...waves: (ReturnType<typeof change> & { takesDown?: string })[][]) =>
-  planText([], waves, noColors)
+  planText(planOfUp([], waves), noColors)
     .split('\n')
     .map((line) => line.trim())
 
@@ -82,7 +87,7 @@ test('hosts with different reasons are listed separately', () => {
 
 test('a brief plan names new files without their contents, and still shows what changes in the others', () => {
   const changed = unifiedDiff('/etc/etcd.env', 'QUOTA=8\n', 'QUOTA=9\n')
-  const brief = (diff: string) => briefPlanText([], [[change('node1', diff)]], noColors)
+  const brief = (diff: string) => briefPlanText(planOfUp([], [[change('node1', diff)]]), noColors)
   const shown = brief(unifiedDiff('/etc/etcd.service', '', unit) + changed)
   expect(shown).toMatch(/\/etc\/etcd\.service[^]*\+QUOTA=9[^]*--verbose/)
   expect(shown).not.toContain('Type=notify')
@@ -91,10 +96,36 @@ test('a brief plan names new files without their contents, and still shows what 
 
 test('the JSON output contains every diff of every host', () => {
   const wave = hosts.map((host) => change(host, files(host)))
-  expect(planJson('prod', ['make the CA'], [wave])).toMatchObject({ pki: ['make the CA'], waves: [wave] })
+  expect(planJson('prod', planOfUp(['make the CA'], [wave]))).toMatchObject({ pki: ['make the CA'], waves: [wave] })
 })
 
 test('new files in pki/ are listed first, and count as a change even without others', () => {
-  const shown = planText(['make the CA', 'issue 7 certificates'], [], noColors).split('\n')
+  const shown = planText(planOfUp(['make the CA', 'issue 7 certificates'], []), noColors).split('\n')
   expect(shown).toEqual(['On this machine, in pki/', '  make the CA, issue 7 certificates', 'No member restarts.'])
+})
+
+test('a plan with several commands names each, and counts the restarts of all', () => {
+  const restart = (host: string) => [{ host, what: 'restart the member', why: 'it is old', takesDown: host }]
+  const commands = [
+    { line: suggest`upgrade`, notes: ['it first saves a snapshot'], waves: [restart('node2'), restart('node1')] },
+    { line: suggest`up`, notes: [], waves: [restart('node2')] },
+  ]
+  const plan = { inPki: [], commands, namesCommands: true }
+  const shown = planText(plan, noColors).split('\n')
+  expect(shown.filter((line) => !/restart the member|it is old/.test(line))).toEqual([
+    'By etcd-deploy upgrade',
+    '  it first saves a snapshot',
+    'Wave 1',
+    'Wave 2',
+    'By etcd-deploy up',
+    'Wave 3',
+    '3 changes on 2 hosts. Members that restart, each time the leader last: node2 twice, node1 once.',
+    'To apply it, run:',
+    '  etcd-deploy upgrade',
+    '  etcd-deploy up',
+  ])
+  expect(planJson('prod', plan).commands).toMatchObject([
+    { args: ['upgrade'], waveCount: 2 },
+    { args: ['up'], waveCount: 1 },
+  ])
 })
