@@ -29,6 +29,7 @@ function textFiles(cluster: Cluster): string[] {
     layout.operation,
     layout.adopted,
     layout.maintained,
+    layout.holdsOfOthers,
     layout.takenBack,
     layout.revocations,
     ...featurePaths(cluster, 'text'),
