@@ -69,10 +69,10 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     inventory: 'previews',
     warnsOfInventory: true,
     sharedState: 'with the first probe',
-    listed: { group: 'Start', position: 40, summary: 'show the changes that up would make' },
+    listed: { group: 'Start', position: 40, summary: 'show what applying the inventory would change' },
   })
   withHostOptions(plan, ['plan', 'plan inventory.ts --detailed-exitcode'])
-    .description('show the changes that up would make, with diffs')
+    .description('show what applying the inventory would change, with diffs, and by which commands')
     .argument('[inventory]', 'inventory file')
     .option('--on <nodes>', 'show only the changes on these nodes (names or zones, separated by commas)')
     .option('--detailed-exitcode', 'exit with code 4 if there are changes')
