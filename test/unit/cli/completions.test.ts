@@ -53,7 +53,7 @@ test.each([
 
 test('zsh and fish also get descriptions', async () => {
   const zsh = await toldBy(['completion', 'zsh', '--', 'pla'])
-  expect(zsh.stdout).toBe('plan:show the changes that up would make, with diffs\n')
+  expect(zsh.stdout).toBe('plan:show what applying the inventory would change, with diffs, and by which commands\n')
   const fish = await toldBy(['completion', 'fish', '--', 'pla'])
-  expect(fish.stdout).toBe('plan\tshow the changes that up would make, with diffs\n')
+  expect(fish.stdout).toBe('plan\tshow what applying the inventory would change, with diffs, and by which commands\n')
 })
