@@ -27,7 +27,7 @@ export interface ReachedHost {
   /** The output of `uname -m`; `architecture` is etcd's name for it. */
   machine: string
   architecture: Architecture | undefined
-  /** The version of systemd, or 0 if it does not answer. */
+  /** The version of systemd, or 0 if the host has none. */
   systemd: number
   hostNames: string[]
   addresses: ObservedAddress[]
@@ -64,6 +64,12 @@ export interface ReachedHost {
   formerUnit?: string | undefined
   /** The file systems of the data and WAL directories, by directory. */
   space: ReadonlyMap<string, { freeKiB: number; fileSystem: string; freeInodes?: number }>
+  /** The same for the other directories that commands write to, with the space that is reserved for root. */
+  systemSpace?: ReachedHost['space']
+  /** The errors of queries whose facts are missing from this state. */
+  failedQueries?: readonly string[]
+  /** The ID of the member's process if it was told to end, but hangs on its disk. It is not among `others`. */
+  unkillablePid?: string
   mounts: string[]
   /** Mount points of file systems on which nothing can be written, or no program can run. */
   restricted?: ReadonlyMap<string, 'ro' | 'noexec'>
@@ -164,6 +170,8 @@ export interface OtherEtcd {
   listening: ObservedSocket[]
   /** etcd-deploy has written that unit, for another inventory. */
   isManaged?: true
+  /** It is left over from our unit, and hangs on its disk. */
+  isUnkillable?: true
   /** The `member` directories in which it has open files. */
   folders: string[]
 }
@@ -257,6 +265,10 @@ export interface ObservedEtcd {
   answers?: boolean
   /** The member answers, but rejects even serializable reads. */
   refusesReads?: boolean
+  /** The member does not serve, and one of its threads hangs on the disk. */
+  waitsForDisk?: true
+  /** Set if the member does not serve, and has used up its file descriptors: their limit. */
+  exhaustedDescriptors?: number
   /** The member runs 3.3, whose status has no alarms, and the request for them has failed. */
   hidesAlarms?: boolean
   status: EndpointStatus | undefined

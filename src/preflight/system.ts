@@ -1,7 +1,9 @@
 import { manual } from '#base/manual.ts'
-import { errorOn, noteOn, type Problem } from '#engine/problem.ts'
+import { suggest } from '#base/suggest.ts'
+import { errorOn, noteOn, warningOn, type Problem } from '#engine/problem.ts'
 import type { Node } from '#inventory/model.ts'
 import type { ReachedHost } from '#observe/state.ts'
+import { systemSpaceProblems } from './system-space.ts'
 
 export function systemProblems({ name }: Node, hostState: ReachedHost): Problem[] {
   if (hostState.kernel !== 'Linux')
@@ -27,7 +29,20 @@ export function systemProblems({ name }: Node, hostState: ReachedHost): Problem[
       }),
     )
   }
-  return problems
+  return [...problems, ...failedQueryProblems(name, hostState), ...systemSpaceProblems(name, hostState)]
+}
+
+function failedQueryProblems(name: string, { failedQueries = [] }: ReachedHost): Problem[] {
+  if (failedQueries.length === 0) return []
+  return [
+    warningOn(name, {
+      code: 'host-unreadable',
+      message: `a part of the host could not be read, and is unknown: ${failedQueries[0]}`,
+      tried: 'read the host',
+      answered: failedQueries.join('\n'),
+      next: `fix that on the host; to see whether a disk fails: ${suggest`exec --sudo --on ${name} -- dmesg`}`,
+    }),
+  ]
 }
 
 /** sudo's own log contains nothing private, but a recording of the session does. */

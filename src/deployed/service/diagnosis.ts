@@ -19,7 +19,9 @@ export interface Diagnosis {
  * log first, with `withoutClients`.
  */
 export function diagnoseFailedStart(journal: string, member: FailedMember): Diagnosis | undefined {
-  const knownCause = knownCauses.find(({ pattern }) => pattern.test(journal))
+  const logged = knownCauses.find(({ pattern }) => pattern.test(journal))
+  // If the user created the missing directory, the member might start as an empty one.
+  const knownCause = logged?.pattern === missingDirectory && member.hasLostData === true ? missingData : logged
   if (knownCause === undefined) return undefined
   const { pattern, code, reason, next } = knownCause
   return { code, reason, next: typeof next === 'string' ? next : next(member, pattern.exec(journal) ?? []) }
@@ -41,6 +43,8 @@ export interface FailedMember {
   canBeReplaced: boolean | undefined
   /** The member is being added, so its data is a new copy. */
   isNew?: boolean
+  /** etcd lists the member, but its host lacks its data. */
+  hasLostData?: boolean
 }
 
 interface KnownCause {
@@ -73,14 +77,18 @@ function peerLinkAdvice({ isNew }: FailedMember): string {
   return `check that the peer port is open between all members, in both directions, and that the other members have started. If so, ${mtu}`
 }
 
+const missingData: KnownCause = {
+  pattern: new RegExp(missingDataMessage),
+  code: 'data-missing',
+  reason: 'the member was ready before, but its data is gone',
+  next: (member) => `mount the missing file system. If the data is lost, ${replacementAdvice(member)}`,
+}
+
+const missingDirectory = /status=226\/NAMESPACE/
+
 /** The first match wins, so the general patterns come last. */
 const knownCauses: KnownCause[] = [
-  {
-    pattern: new RegExp(missingDataMessage),
-    code: 'data-missing',
-    reason: 'the member was ready before, but its data is gone',
-    next: (member) => `mount the missing file system. If the data is lost, ${replacementAdvice(member)}`,
-  },
+  missingData,
   {
     pattern: new RegExp(replacedMessage),
     code: 'cluster-replaced',
@@ -89,13 +97,20 @@ const knownCauses: KnownCause[] = [
       `use the inventory and pki/ with which the cluster was restored: ${suggest`status`} then says how to clean this host up`,
   },
   {
+    // The old process keeps its ports, so each later start fails as if another program had them.
+    pattern: /Processes still around after (?:final )?SIGKILL/,
+    code: 'disk-hangs',
+    reason: 'its previous process could not be killed, which happens while etcd waits for its disk',
+    next: () => `see whether it still does: ${suggest`status`}`,
+  },
+  {
     pattern: /oom-kill|killed by the OOM killer/,
     code: 'out-of-memory',
     reason: 'the kernel killed etcd, because the host had no free memory',
     next: 'stop other programs on the host, or give it more memory: etcd needs more than the size of its database',
   },
   {
-    pattern: /status=226\/NAMESPACE/,
+    pattern: missingDirectory,
     reason: 'a directory in its unit does not exist',
     next: 'the journal names it: create it, or correct service.dropIn in the inventory',
   },
@@ -177,6 +192,12 @@ const knownCauses: KnownCause[] = [
     reason: 'etcd connects to its peers through an HTTP proxy',
     next: () =>
       `${suggest`up`}, then ${suggest`restart`}: the new unit removes the proxy for etcd. HTTP_PROXY and HTTPS_PROXY are set in \`systemctl show-environment\` or in a drop-in of the unit`,
+  },
+  {
+    pattern: /too many open files/,
+    code: 'out-of-descriptors',
+    reason: 'etcd has run out of file descriptors',
+    next: () => `find the client or the limit that causes this: ${suggest`diagnose`}`,
   },
   {
     pattern: /address already in use/,

@@ -25,7 +25,7 @@ import { withSuspended } from '#preflight/typed-operation.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { memberOperationArgs } from './arguments.ts'
-import { isCleanedUp, isReused } from './removed-host.ts'
+import { isCleanedUp, isReused, removedHostProblems } from './removed-host.ts'
 import { isSameSshTarget } from './suspended.ts'
 
 /**
@@ -165,10 +165,12 @@ export async function finishCleanup(
     })
   }
   const whyNotRead = target.node === undefined ? 'no login for its host is recorded' : 'its host could not be reached'
+  const obstacle = hostState && removedHostProblems(hostCluster, name, hostState, observed, id)[0]?.error
+  const why = obstacle === undefined ? '' : ` (${obstacle.message})`
   const facts = {
     code: 'host-not-cleaned',
     host: name,
-    message: `it has left the cluster, but ${hostState === undefined ? whyNotRead : 'its host was not cleaned up'}: ${cleanupRisk}`,
+    message: `it has left the cluster, but ${hostState === undefined ? whyNotRead : `its host was not cleaned up${why}`}: ${cleanupRisk}`,
     next: [...cleanupAdvice(node), ...manualCleanupAdvice(hostCluster)],
   }
   if (hostState !== undefined && (isRepeated || checkRenamableData(hostCluster, name, hostState).length === 0))

@@ -2,7 +2,7 @@
 
 service=$3.service was_ready=$4 previous=$5
 # This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
-answer=$(systemctl stop "$service" 2>&1) || case $(systemctl show "$service" -p MainPID) in MainPID=[1-9]*) echo "$answer" >&2; exit 1 ;; esac
+answer=$(systemctl stop "$service" 2>&1) || [ "$(systemctl show "$service" -p MainPID)" = MainPID=0 ] || { echo "$answer" >&2; exit 1; }
 systemctl reset-failed "$service" 2>/dev/null || :
 (
 . ../../steps/rename-data.sh

@@ -43,7 +43,9 @@ function verdict(member: MemberReading): Verdict {
   }
   if (member.host === undefined) return { health: 'unreachable', trouble: hostTrouble(member) }
   const judged = judgeHost(member.host, member)
-  const { diagnosis } = member
+  const { diagnosis, shortage } = member
+  // What the kernel shows now is more certain than the journal, in which such a member blames its peers or its ports.
+  if (shortage !== undefined) return { health: judged.health, trouble: shortage.message, next: shortage.next }
   // `diagnosis` is the cause of a failure according to the journal. Ignore it if the member was stopped on purpose.
   if (diagnosis !== undefined && member.host.unit.active !== 'inactive')
     return { ...judged, trouble: diagnosis.reason, next: [diagnosis.next] }

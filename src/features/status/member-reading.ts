@@ -24,6 +24,7 @@ import { unreachableHostAdvice } from '#preflight/lost-host.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
 import { typedOperation } from '#preflight/typed-operation.ts'
 import type { StatusReading } from './reading.ts'
+import { shortageOf, type Shortage } from './shortage.ts'
 
 /**
  * All that `status` has read about one row of its table: a node of the inventory, a member of etcd, or usually both.
@@ -45,6 +46,8 @@ export interface MemberReading {
   hasQuorum: boolean
   /** The cause of its failure according to its journal. */
   diagnosis: Diagnosis | undefined
+  /** What it lacks on its host, if it does not serve. */
+  shortage: Shortage | undefined
   /** Why its host could not be read. */
   hostError: Error | undefined
   /** The command that starts it, if it is stopped and any command can. */
@@ -138,7 +141,9 @@ function memberReading(
     diagnosis: diagnoseFailedStart(isLeftAlone ? '' : (journals?.get(member.name) ?? ''), {
       name: member.name,
       canBeReplaced: isUncertain ? undefined : canBeReplaced,
+      hasLostData: hasLostData(cluster, member.name, observed),
     }),
+    shortage: host && shortageOf(cluster, member.name, host),
     hasQuorum: canBeReplaced,
     hostError: hostState?.kind === 'unreachable' ? hostState.error : undefined,
     startLine: start.names.includes(member.name) ? start.line : undefined,

@@ -4,11 +4,15 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ReachedHost } from '../state.ts'
 import { checkConverted } from './held-data.ts'
+import { checkOwnProcess } from './own-process.ts'
 import { ownershipOf } from './ownership.ts'
 
 /** Finds signs that a host's member belongs to another cluster or was set up by hand, and so must not be changed. */
 export function checkForeignTraces(cluster: Cluster, name: NodeName, host: ReachedHost): Problem[] {
   const layout = layoutOf(cluster)
+  // Our own member would otherwise look like another etcd, or like another program on our ports.
+  const stray = checkOwnProcess(cluster, name, host)
+  if (stray.length > 0) return stray
   const renamed = renamedService(cluster, name, host)
   if (renamed.length > 0) return renamed
   // Refuses a member that still runs as another tool has set it up, until `adopt` has converted it.

@@ -45,6 +45,7 @@ export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): Obs
   const askedPid = answer('process').text
   const hasJustStarted = serves && askedPid !== '' && mainPid !== undefined && (mainPid === '0' || askedPid !== mainPid)
   const resolved = answer('resolves').text.split('\n').flatMap(resolvedName)
+  const [used = 0, limit = 0] = answer('descriptors').text.split(' ').map(Number)
   const trouble = health.code === 0 ? '' : health.text
   return {
     healthy: serves && !hasJustStarted,
@@ -58,6 +59,9 @@ export function readEtcd(output: ProbeOutput | undefined, mainPid?: string): Obs
     ...(resolved.length > 0 && { resolved }),
     ...(withoutQuorum.code > 0 && tookMs < silenceMs ? { refusesReads: true } : {}),
     ...(withoutQuorum.code === 0 || wantsUser(withoutQuorum.text) ? { answers: true } : {}),
+    ...(!serves && answer('lacks').text === 'disk' && { waitsForDisk: true }),
+    // A few descriptors become free now and then, until the next waiting connection takes them.
+    ...(!serves && limit > 0 && used >= limit - 3 && { exhaustedDescriptors: limit }),
     ...(alarms.code > 0 ? { hidesAlarms: true } : {}),
     status: endpoint && { ...endpoint, errors: [...endpoint.errors, ...listedAlarms] },
     members: list?.members,

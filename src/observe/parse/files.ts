@@ -33,14 +33,13 @@ export function readFiles(stat: string[], sums: string[], text: string[]): Map<s
   return files
 }
 
-/** Parses the lines `MOUNTPOINT ro` and `MOUNTPOINT noexec`: file systems that allow no writing, or no programs. */
-export function readRestricted(lines: string[]): NonNullable<ReachedHost['restricted']> {
-  return new Map(
-    lines.map((line) => {
-      const at = line.lastIndexOf(' ')
-      return [line.slice(0, at), line.slice(at + 1) === 'ro' ? 'ro' : 'noexec']
-    }),
-  )
+/** Parses the mount points, one a line. `ro` or `noexec` follows if the file system allows no writing, or no programs. */
+export function readMounts(lines: string[]): Required<Pick<ReachedHost, 'mounts' | 'restricted'>> {
+  const mounts = lines.map((line) => line.split(' '))
+  return {
+    mounts: mounts.map(([path = '']) => path),
+    restricted: new Map(mounts.flatMap(([path = '', how]) => (how === 'ro' || how === 'noexec' ? [[path, how]] : []))),
+  }
 }
 
 /** Parses the lines `DIRECTORY FREE_KIB FILE_SYSTEM FREE_INODES`. The last is missing on file systems such as btrfs. */

@@ -12,25 +12,21 @@ import { readAnswers } from '../probe/answers.ts'
 import { readMore, type ParsedProbe } from '../probe/parsed.ts'
 import type { ObservedHost, OtherEtcd } from '../state.ts'
 import { readEtcd } from './etcd.ts'
-import { readEntries, readFiles, readRestricted, readSpace, parseBootstrapMarker } from './files.ts'
+import { failedQueries, probeFailure } from './failed-queries.ts'
+import { readEntries, readFiles, readMounts, readSpace, parseBootstrapMarker } from './files.ts'
 import { parseHostRecord } from './host-record.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerPorts, readPeers } from './network.ts'
 import { readAdded, readMainPid, readProcess, readUnit, readUnloaded } from './service.ts'
 
 /**
  * Builds the state of a host from the output of the probes, the scripts that read it. The main one, probe/read-host.sh,
- * prints sections, each after a line `#@ NAME`. An invalid part is treated like a missing one. That is safe, because a
- * missing fact never makes a command less careful.
+ * prints sections, each after a line `#@ NAME`. An invalid part is treated like a missing one. If a query has failed
+ * whose empty answer would mislead a command, the host counts as unreachable.
  */
 export function readHost(cluster: Cluster, reading: HostReading, more: readonly ParsedProbe[] = []): ObservedHost {
   if (reading.kind === 'unreachable') return reading
   const output = reading.outputs['host']
-  if (output === undefined || output.code !== 0) {
-    return {
-      kind: 'unreachable',
-      error: new Error(`the probe of the host ended with exit status ${output?.code ?? -1}`),
-    }
-  }
+  if (output === undefined) return { kind: 'unreachable', error: new Error('the probe of the host has not run') }
   const sections = sectionsOf(output.stdout)
   if (sections instanceof DeployError) return { kind: 'unreachable', error: sections }
   const lines = (name: string): string[] => sections.get(name) ?? []
@@ -38,6 +34,9 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   const [uid = '0', recorder] = lines('login')
   // Only root can read much of the rest. Without root, our own files would look like those of others.
   if (uid !== '0') return { kind: 'unreachable', error: notRoot(uid) }
+  const failure = probeFailure(output.code, lines)
+  if (failure !== undefined) return { kind: 'unreachable', error: failure }
+  const softFailures = failedQueries(lines('errors')).map(({ error }) => error)
   const layout = layoutOf(cluster)
   const files = readFiles(lines('stat'), lines('sums'), lines('text'))
   const [kernel = '', machine = '', systemd = '0'] = lines('system')
@@ -46,9 +45,14 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     .filter((socket) => socket !== undefined)
   const answers = readAnswers(reading)
   const unit = readUnit(lines('unit'))
-  // A process of our unit looks like another etcd if it has started just after the probe read the unit.
+  // A process of our unit looks like another etcd if systemd has given up on killing it, or if it has started just after
+  // the probe read the unit.
   const isOurs = (other: OtherEtcd): boolean =>
-    unit.active === 'activating' && other.unit === `${cluster.service.name}.service`
+    other.isUnkillable === true || (unit.active === 'activating' && other.unit === `${cluster.service.name}.service`)
+  const others = readOthers(lines('others'), listening)
+  const unkillablePid = lines('process').includes('unkillable=yes')
+    ? readMainPid(lines('unit'))
+    : others.find(({ isUnkillable }) => isUnkillable)?.pid
   // The drop-ins and variables that others have added to the service.
   const added = readAdded(lines)
   const unloadedUnits = readUnloaded(lines('required-units'))
@@ -95,9 +99,10 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     hasNoLog: walStart === 'none',
     logIds: readLogIds(Buffer.from(walStart, 'base64')),
     space: readSpace(lines('space')),
-    mounts: lines('mounts'),
-    // The mount points that are read-only or noexec.
-    restricted: readRestricted(lines('restricted')),
+    systemSpace: readSpace(lines('system-space')),
+    ...(softFailures.length > 0 && { failedQueries: softFailures }),
+    ...(unkillablePid !== undefined && { unkillablePid: plainWord(unkillablePid) }),
+    ...readMounts(lines('mounts')),
     links: new Map(lines('links').map((line) => [line.slice(0, line.indexOf(' ')), line.slice(line.indexOf(' ') + 1)])),
     sudoPath:
       lines('sudo-path')
@@ -107,7 +112,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     mountUnits: [...new Set(lines('mount-units'))],
     listening: listening.map(({ address, port }) => ({ address, port })),
     // The etcd processes outside our service.
-    others: readOthers(lines('others'), listening).filter((other) => !isOurs(other)),
+    others: others.filter((other) => !isOurs(other)),
     // The output of `ss` about the processes that hold our ports.
     holders: lines('holders')
       .map((line) => line.trim())

@@ -105,7 +105,7 @@ function peerLines(output: ProbeOutput | undefined): [name: string, code: string
 
 /**
  * Parses the etcd processes outside our service. Each begins with its PID and unit, as in `.1234 my-etcd.service`. Then
- * come `managed` if etcd-deploy wrote that unit, and `socket INODE` or `folder PATH` for what it has open.
+ * come `managed` if etcd-deploy wrote that unit, `unkillable`, and `socket INODE` or `folder PATH` for what it has open.
  */
 export function readOthers(lines: string[], listening: (ObservedSocket & { inode: string })[]): OtherEtcd[] {
   const others: OtherEtcd[] = []
@@ -116,6 +116,7 @@ export function readOthers(lines: string[], listening: (ObservedSocket & { inode
     if (line.startsWith('.')) others.push({ pid: word.slice(1), unit: rest, listening: [], folders: [] })
     const last = others.at(-1)
     if (word === 'managed' && last !== undefined) last.isManaged = true
+    if (word === 'unkillable' && last !== undefined) last.isUnkillable = true
     if (word === 'folder') last?.folders.push(rest)
     if (word === 'socket')
       last?.listening.push(

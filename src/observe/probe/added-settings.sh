@@ -13,7 +13,7 @@ for path in $patterns ${loaded%%"$nl"*}; do
   [ -e "$path" ] || continue
   case " $* " in *" $path "*) ;; *) set -- "$@" "$path" ;; esac
 done
-own_lines() { echo "file $1"; head -c 65536 "$1" 2>/dev/null | sed "$2" || :; echo; }
+own_lines() { echo "file $1"; head -c 65536 "$1" | sed "$2" || :; echo; }
 for path do own_lines "$path" 's/^/|/; s#://[^/@[:space:]]*@#://@#g'; done
 section environment-files
 if [ $# -gt 0 ]; then
@@ -21,7 +21,7 @@ if [ $# -gt 0 ]; then
   named="/^[[:space:]]*EnvironmentFile[[:space:]]*=/{s/^[^=]*=[[:space:]]*-\{0,1\}//; s/%[Np]/$service/g; s/%n/$service.service/g; s/%E/\/etc/g; p;}"
   # Prints only variables that etcd reads, because others may be secrets. An old systemd prints EnvironmentFile= instead of
   # EnvironmentFiles=.
-  for path in $(sed -n "$named" "$@" 2>/dev/null; echo "$unit" | sed -n 's/^EnvironmentFiles*=\(.*\) (ignore_errors=[a-z]*)$/\1/p'); do
+  for path in $(sed -n "$named" "$@"; echo "$unit" | sed -n 's/^EnvironmentFiles*=\(.*\) (ignore_errors=[a-z]*)$/\1/p'); do
     [ ! -f "$path" ] || own_lines "$path" '/^[[:space:]]*\(ETCD_\|GOMAXPROCS=\)/!d; s/^/|/'
   done
 fi

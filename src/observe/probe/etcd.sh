@@ -2,6 +2,7 @@
 # the peers, their DNS names, the data directory, then the directory of the log if the release has the v2 API.
 
 . ../use-member.sh
+. ./disk-wait.sh
 . ./v2-keys.sh
 
 peer_names=$2 data=$3 v2_wal=${4:-}
@@ -46,6 +47,13 @@ ask_read() {
   [ "$code" != 0 ] || return 0
   began=$(date +%s%N); with_login never ask serializable "$@" --consistency=s
   echo "serializable took $((($(date +%s%N) - began) / 1000000))"
+  tell_shortages
+}
+# Causes on the host itself, which etcd's errors would blame on the network.
+tell_shortages() {
+  ! waits_for_disk "$pid" || echo 'lacks disk'
+  set -- "/proc/$pid/fd/"*
+  echo "descriptors $# $(sed -n 's/^Max open files  *\([0-9]*\).*/\1/p' "/proc/$pid/limits" 2>/dev/null)"
 }
 # "endpoint health" would fail on a full quota since 3.5, and then the restart that raises the quota would be refused.
 ask_read get etcd-deploy/any --keys-only &

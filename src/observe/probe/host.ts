@@ -15,6 +15,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { databaseFile, reclaimedMark } from '../data/stored-database.ts'
 import { logDirOf } from '../data/v2-keys.ts'
 import { memberAccess } from '../etcdctl-shell.ts'
+import { returningMark } from '../foreign/own-process.ts'
 import { portInHex } from '../network/peer-connections.ts'
 import type { ObservedHost, ObservedState, ReachedHost } from '../state.ts'
 
@@ -87,6 +88,7 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
   const filesToStat = [
     layout.wasReady,
     layout.adopting,
+    returningMark(cluster),
     sharedStatePath(cluster),
     maintainTimerFiles(cluster).timer,
     ...featurePaths(cluster, 'link'),
@@ -120,6 +122,8 @@ export function hostProbe(cluster: Cluster, node: Node, before?: ObservedHost): 
         // The file with the checksums of the binaries. Binaries that the user has installed are never compared.
         'kind' in cluster.binaries && cluster.binaries.kind === 'installed' ? '' : layout.binarySums,
         requiredUnits(cluster).join(' '),
+        // Every change writes its lock to /run, and a renewal of certificates writes to the other two.
+        ['/run', config, layout.stateDir].join(' '),
       ],
     },
   }

@@ -3,6 +3,6 @@ section manager
 case $manager in *ETCD_* | *GOMAXPROCS=*) {
   environment=${manager#*"$nl"Environment=}; echo "${environment%%"$nl"*}"
   section manager-files
-  grep -aHE '(ETCD_|GOMAXPROCS=)' /dev/null /etc/systemd/system.conf /etc/systemd/system.conf.d/*.conf /run/systemd/system.conf.d/*.conf /usr/lib/systemd/system.conf.d/*.conf 2>/dev/null || :
+  grep -aHE '(ETCD_|GOMAXPROCS=)' /dev/null /etc/systemd/system.conf /etc/systemd/system.conf.d/*.conf /run/systemd/system.conf.d/*.conf /usr/lib/systemd/system.conf.d/*.conf || :
 } | sed 's#://[^/@[:space:]]*@#://@#g' ;;
 esac

@@ -4,6 +4,7 @@ import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { pathKey } from '#inventory/paths/path-key.ts'
 import { checkConverted, heldData, otherEtcdName } from '#observe/foreign/held-data.ts'
+import { checkOwnProcess } from '#observe/foreign/own-process.ts'
 import { dataOwnershipOf, otherOwnerOf } from '#observe/foreign/ownership.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
 import type { ReachedHost } from '#observe/state.ts'
@@ -20,7 +21,7 @@ export function checkHostIsOurs(all: Cluster, host: NodeName, hostState: Reached
   // If the member runs under another unit name (`formerUnit`), or still as another tool has set it up (`checkConverted`
   // refuses that), `foreign` says so, and further findings would only follow from that.
   if (hostState.formerUnit !== undefined && foreign.length > 0) return foreign
-  if (checkConverted(cluster, host, hostState).length > 0) return foreign
+  if ([checkConverted, checkOwnProcess].some((check) => check(cluster, host, hostState).length > 0)) return foreign
   // The checks below look at the data directory that the inventory names. If the member uses another one, report only
   // that.
   const elsewhere = checkDataPathsOn(cluster, host, hostState)

@@ -4,6 +4,7 @@ import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { restrictionOf } from '#observe/disk/mount-options.ts'
+import { diskWaitFacts } from '#observe/foreign/own-process.ts'
 import { memberOfNode } from '#observe/members.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { checkMountsInData } from './mounts.ts'
@@ -22,6 +23,7 @@ export function checkRenamableData(
   if (!purge && !hasMemberData(hostCluster, hostState)) return []
   return [
     ...checkMountsInData(cluster, name, hostState, { purge }),
+    ...checkDiskAnswers(cluster, name, hostState),
     ...readOnlyDirectories(hostCluster, hostState).flatMap((directory) =>
       readOnly(name, directory, `the data cannot be ${purge ? 'deleted' : 'renamed'}`),
     ),
@@ -36,10 +38,23 @@ export function checkWritableData(cluster: Cluster, name: NodeName, observed: Ob
   const elsewhere = `or use another host: ${suggest`member replace ${name} --with ADDRESS`}`
   return [
     ...checkMountsInData(cluster, name, hostState),
+    ...checkDiskAnswers(cluster, name, hostState, isMember ? [elsewhere] : []),
     ...readOnlyDirectories(clusterOn(cluster, name), hostState).flatMap((directory) =>
       readOnly(name, directory, 'a new member cannot keep its data there', isMember ? [elsewhere] : []),
     ),
   ]
+}
+
+/** A member that hangs on its disk cannot be stopped. Once that was tried, `checkOwnProcess` refuses every change. */
+function checkDiskAnswers(
+  cluster: Cluster,
+  name: NodeName,
+  hostState: ReachedHost,
+  otherwise: string[] = [],
+): Problem[] {
+  if (hostState.etcd?.waitsForDisk !== true || hostState.unkillablePid !== undefined) return []
+  const facts = diskWaitFacts(cluster, name, hostState)
+  return refusalOn(name, { ...facts, next: [...facts.next, ...otherwise] })
 }
 
 /** The existing data directories that are mounted read-only. The preflight of every command checks the missing ones. */

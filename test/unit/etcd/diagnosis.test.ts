@@ -114,6 +114,8 @@ test.each([
 test.each([
   ['Result=oom-kill', /no free memory/],
   ['etcd.service: Main process exited, code=exited, status=226/NAMESPACE', /directory in its unit/],
+  ['dial tcp 10.0.0.2:2380: socket: too many open files', /file descriptors/],
+  ['etcd.service: Processes still around after SIGKILL. Ignoring.\nbind: address already in use', /waits for its disk/],
   ['etcd.service: Failed to locate executable /opt/etcd/bin/etcd: No such file or directory', /not installed/],
   ['"error":"transport: certificate serial 6658bab63428e65db1617389b3321534 revoked"', /revoked/],
   [
@@ -130,4 +132,9 @@ test.each([
   ['etcd may not start: permission denied', 'in the journal'],
 ])('the advice names the file that etcd may not use: %s', (journal, words) => {
   expect(diagnoseFailedStart(journal, { name: 'node2', canBeReplaced: true })?.next).toContain(words)
+})
+
+test('a missing directory is not to be created for a member that has lost its data', () => {
+  const member = { name: 'node1', canBeReplaced: true, hasLostData: true }
+  expect(diagnoseFailedStart('status=226/NAMESPACE', member)).toMatchObject({ code: 'data-missing' })
 })

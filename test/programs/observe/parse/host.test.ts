@@ -14,7 +14,8 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasCompleteData } from '#observe/data/member-data.ts'
 import { readHost } from '#observe/parse/host.ts'
 import { hostProbe } from '#observe/probe/host.ts'
-import type { ReachedHost } from '#observe/state.ts'
+import type { ObservedHost, ReachedHost } from '#observe/state.ts'
+import { coded } from '../../../facts.ts'
 import { interpreters, localShell, runOptions } from '../../../unit/host/local-shell.ts'
 import { cluster } from '../../../unit/observe/samples.ts'
 
@@ -31,26 +32,36 @@ function local(): Cluster {
   return { ...cluster({ service: { name: 'etcd-that-is-not-here' } }), paths }
 }
 
-function reading(stdout: string): HostReading {
-  return { kind: 'read', startedAtMs: 1, endedAtMs: 2, outputs: { host: { code: 0, stdout, firstLineAtMs: 2 } } }
+function reading(stdout: string, code = 0): HostReading {
+  return { kind: 'read', startedAtMs: 1, endedAtMs: 2, outputs: { host: { code, stdout, firstLineAtMs: 2 } } }
 }
 
-async function look(
+interface Looking {
+  before?: ReachedHost
+  systemctl?: string
+  /** Shell functions that replace further programs. */
+  functions?: string
+}
+
+async function look(interpreter: string, of: Cluster, looking: Looking = {}): Promise<ReachedHost> {
+  const observed = await tryToLook(interpreter, of, looking)
+  if (observed.kind !== 'reached') throw observed.error
+  return observed
+}
+
+async function tryToLook(
   interpreter: string,
   of: Cluster,
-  { before, systemctl = '' }: { before?: ReachedHost; systemctl?: string } = {},
-): Promise<ReachedHost> {
+  { before, systemctl = 'echo LoadState=not-found; echo Version=252', functions = '' }: Looking,
+): Promise<ObservedHost> {
   const [node] = of.nodes
   if (node === undefined) throw new Error('no node')
   const { script } = hostProbe(of, node, before)
-  const text = systemctl === '' ? script.text : `systemctl() { ${systemctl}; }\n${script.text}`
+  const text = `systemctl() { ${systemctl}; }\n${functions}\n${script.text}`
   const { blocks } = await runBlocks(localShell({ interpreter }), [{ ...script, text }], runOptions())
-  expect(blocks[0]?.code).toBe(0)
   // On a host, the script runs as root, but the tests may run as any user.
   const asRoot = (blocks[0]?.stdout ?? '').replace(/^#@ login\n\d+$/m, '#@ login\n0')
-  const observed = readHost(of, reading(asRoot))
-  if (observed.kind !== 'reached') throw observed.error
-  return observed
+  return readHost(of, reading(asRoot, blocks[0]?.code))
 }
 
 describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by %s', (interpreter) => {
@@ -81,9 +92,53 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('a host read by
     const of = local()
     const dropIn = ['Requires=here.service a\\x2db.mount masked.service silent.service']
     const systemctl = `case $* in *here.service) echo LoadState=loaded ;; *'a\\x2db.mount') echo LoadState=not-found ;;
-      *masked.service) echo LoadState=masked ;; *) return 1 ;; esac`
+      *masked.service) echo LoadState=masked ;; *silent.service) return 1 ;; *) echo Version=252 ;; esac`
     const { unloadedUnits = [] } = await look(interpreter, { ...of, service: { ...of.service, dropIn } }, { systemctl })
     expect(Object.fromEntries(unloadedUnits)).toEqual({ 'a\\x2db.mount': 'not-found', 'masked.service': 'masked' })
+  })
+
+  test('reports the error of a systemd that does not answer', async () => {
+    const systemctl = 'echo "Failed to connect to bus: Connection refused" >&2; return 1'
+    expect(await tryToLook(interpreter, local(), { systemctl, functions: 'sleep() { :; }' })).toMatchObject({
+      kind: 'unreachable',
+      error: coded('systemd-silent', 'Connection refused'),
+    })
+  })
+
+  test('asks systemd again after one failure', async () => {
+    const systemctl = `mkdir ${folder}/asked 2>/dev/null && return 1; echo Version=252`
+    expect(await look(interpreter, local(), { systemctl, functions: 'sleep() { :; }' })).toMatchObject({ systemd: 252 })
+  })
+
+  test.each(['stat', 'grep', 'ip', 'getent'])('counts as not read if %s fails', async (program) => {
+    const functions = `${program}() { echo '${program}: Input/output error' >&2; return 1; }`
+    expect(await tryToLook(interpreter, local(), { functions })).toMatchObject({
+      kind: 'unreachable',
+      error: coded('host-unreadable', `${program}: Input/output error`),
+    })
+  })
+
+  test('reports why the probe has ended early', async () => {
+    const functions = 'uname() { echo "cannot fork" >&2; return 2; }'
+    expect(await tryToLook(interpreter, local(), { functions })).toMatchObject({
+      error: coded('host-unreadable', 'cannot fork'),
+    })
+  })
+
+  test('keeps the error of a query that commands can do without, and has no value for it', async () => {
+    const functions = `stat() { [ "$1" != -f ] || { echo 'stat: Stale file handle' >&2; return 1; }; command stat "$@"; }`
+    const { failedQueries, space } = await look(interpreter, local(), { functions })
+    expect({ failedQueries, space }).toEqual({ failedQueries: ['stat: Stale file handle'], space: new Map() })
+  })
+
+  test('takes neither missing files nor warnings for failures', async () => {
+    const warning = "ERROR: ld.so: object '/a.so' from /etc/ld.so.preload cannot be preloaded: ignored."
+    const functions = `stat() { echo "${warning}" >&2; command stat "$@"; }`
+    const { failedQueries, space, systemSpace, mounts } = await look(interpreter, local(), { functions })
+    expect(failedQueries).toBeUndefined()
+    expect(space.get(join(folder, 'data'))?.freeKiB).toBeGreaterThan(0)
+    expect(systemSpace?.has('/run')).toBe(true)
+    expect(mounts).toContain('/proc')
   })
 
   test('has all its facts', async () => {
