@@ -1,12 +1,13 @@
 import type { Duplex } from 'node:stream'
 import { text } from 'node:stream/consumers'
 
+import { DeployError } from '#base/errors.ts'
 import { socketAddressText } from '#base/place-text.ts'
 import type { Connected } from './connected.ts'
 import type { Host } from './host.ts'
 import { readingShell, type Escalation } from './shell/command.ts'
 import { dialThrough } from './shell/dial.ts'
-import { SudoHangs, unresolvedHost, type CommandAttempt } from './shell/failures.ts'
+import { connectionStalled, SudoHangs, unresolvedHost, type CommandAttempt } from './shell/failures.ts'
 import type { Limit } from './shell/limit.ts'
 import { takeLock } from './shell/lock.ts'
 import type { Process } from './shell/process.ts'
@@ -16,6 +17,8 @@ import { streamCommand } from './shell/stream.ts'
 import type { SudoBypass } from './shell/sudo/beside.ts'
 import { PasswordWanted, explainedBySudoRules } from './shell/sudo/refusal.ts'
 import { throwIfPasswordRefused } from './shell/sudo/sudo.ts'
+import { launchedUnlessAborted } from './shell/talk.ts'
+import { unlessAborted } from './unless-aborted.ts'
 
 /** The functions that differ between the two SSH clients: the ssh2 library and the installed OpenSSH. */
 export interface HostMeans {
@@ -50,18 +53,21 @@ export function shellHost(
     },
     ...reports,
   }
-  const runAsUser = (command: string): Promise<string> => readUserCommandOutput(name, shell.target, operations, command)
+  const runAsUser = (command: string) => readUserCommandOutput(name, shell.target, operations, command)
   /** If sudo asks for a password or hangs, runs a command without sudo to find the cause, and throws a better error. */
   const withExplainedSudoError = async <T>(result: Promise<T>): Promise<T> => {
     try {
       return await result
     } catch (error) {
       if (error instanceof PasswordWanted)
-        throw explainedBySudoRules(error, target.user, await runAsUser(listSudoRules))
+        throw explainedBySudoRules(error, target.user, (await runAsUser(listSudoRules)) ?? '')
       if (!(error instanceof SudoHangs)) throw error
-      const unresolvedName = (await runAsUser(nameMissingInHosts)).trim()
+      const attempt = { host: name, target: shell.target, what: error.tried ?? '' }
+      const unresolvedName = (await runAsUser(nameMissingInHosts))?.trim()
+      // sudo also seems to hang if the network has stalled just after the login shell has started it.
+      if (unresolvedName === undefined) throw connectionStalled(attempt)
       if (unresolvedName === '') throw error
-      throw unresolvedHost({ host: name, target: shell.target, what: error.tried ?? '' }, unresolvedName, '')
+      throw unresolvedHost(attempt, unresolvedName, '')
     }
   }
   return {
@@ -111,21 +117,23 @@ const listSudoRules = '/usr/bin/env LC_ALL=C sudo -n -l'
 /** Prints the host's own name if /etc/hosts lacks it. */
 const nameMissingInHosts = `/bin/sh -c 'n=$(uname -n); getent -s files hosts "$n" >/dev/null || echo "$n"'`
 
-/** Runs a command as the SSH user to explain an error. Returns an empty text if that fails. */
+/** Runs a command as the SSH user to explain an error. Returns undefined if the host does not answer. */
 async function readUserCommandOutput(
   host: string,
   target: string,
   operations: HostMeans,
   command: string,
-): Promise<string> {
+): Promise<string | undefined> {
   const signal = AbortSignal.timeout(10_000)
   try {
-    const process = await operations.open(command, { host, target, what: 'find the cause of an error' }, signal)
+    const opening = operations.open(command, { host, target, what: 'find the cause of an error' }, signal)
+    const process = await launchedUnlessAborted(opening, signal)
     signal.addEventListener('abort', () => process.kill())
     process.stdin.end()
     process.stderr.resume()
-    return await text(process.stdout)
-  } catch {
-    return ''
+    const [output, ending] = await unlessAborted(Promise.all([text(process.stdout), process.ended]), signal)
+    return ending.kind === 'lost' ? undefined : output
+  } catch (error) {
+    return signal.aborted || (error instanceof DeployError && error.code === 'connection-lost') ? undefined : ''
   }
 }

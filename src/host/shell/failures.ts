@@ -1,4 +1,5 @@
 import { DeployError, exitCode } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
 import type { Ending } from './process.ts'
 
 /**
@@ -30,6 +31,16 @@ export function deadlinePassed(attempt: CommandAttempt, timeoutMs: number, stder
   })
 }
 
+/** A command has timed out, and so has a second, trivial one on the same connection. */
+export function connectionStalled(attempt: CommandAttempt): DeployError {
+  return new DeployError({
+    ...facts(attempt, ''),
+    code: 'connection-lost',
+    message: `the connection to ${attempt.target} has stalled: the host answers no command`,
+    next: 'see whether the host is up, and whether the network drops large packets (MTU); then run the same command again',
+  })
+}
+
 export function interrupted(attempt: CommandAttempt, cause: unknown): DeployError {
   if (cause instanceof DeployError) return cause
   return new DeployError({ ...facts(attempt, ''), message: 'interrupted', exitCode: exitCode.interrupted, cause })
@@ -37,12 +48,16 @@ export function interrupted(attempt: CommandAttempt, cause: unknown): DeployErro
 
 export function endedEarly(attempt: CommandAttempt, ending: Ending, stderr: string): DeployError {
   const how = ending.kind === 'signal' ? `killed by ${ending.signal}` : 'it ended before its last line'
+  // A shell reports a signal to one of its commands with an exit code above 128.
+  const hasFailedItself = ending.kind === 'exit' && ending.code <= 128 && stderr.trim() !== ''
   return new DeployError({
     ...facts(attempt, stderr),
     code: 'script-killed',
     message: `the script on the host did not finish: ${how}`,
     next: [
-      'see whether the host’s journal reports a lack of memory; the host also ends the script after a minute without network',
+      hasFailedItself
+        ? 'fix the cause that the host has answered'
+        : 'see whether the host’s journal reports a lack of memory; the host also ends the script after a minute without network',
       'then run the same command again',
     ],
   })
@@ -88,6 +103,18 @@ export function noPrivatePipe(attempt: CommandAttempt, stderr: string): DeployEr
     code: 'no-named-pipe',
     message: `${attempt.target} cannot make a named pipe that root can open, so no private data was sent: sudo might record it`,
     next: 'the SSH user needs `mkfifo` (coreutils) and write access to /dev/shm, /tmp or /var/tmp; or log in as root (ssh.user)',
+  })
+}
+
+/** `isFull`: the file system of the lock's directory has no free block or inode. */
+export function lockUnwritable(attempt: CommandAttempt, directory: string, isFull: boolean): DeployError {
+  return new DeployError({
+    ...facts(attempt, ''),
+    code: isFull ? 'disk-full' : 'lock-unwritable',
+    message: `the lock cannot be written to ${directory}${isFull ? ', because its file system is full' : ''}`,
+    next: isFull
+      ? `free space there; to see what takes it: ${suggest`exec --sudo --on ${attempt.host} -- du -xh -d 2 -t 1M /run`}`
+      : `see whether it is mounted read-only: ${suggest`exec --on ${attempt.host} -- findmnt -T /run`}`,
   })
 }
 
@@ -138,7 +165,7 @@ export function hangingLogin(attempt: CommandAttempt, timeoutMs: number, output:
     message: `the login shell of ${attempt.target} did not run our script within ${Math.round(timeoutMs / 1000)} s`,
     next: [
       `see whether a command in the startup files of ${user}’s login shell waits for input, such as \`read\` in ~/.bashrc: run it only in interactive shells`,
-      'or whether the host is overloaded or its disk hangs',
+      'or whether the network has stalled, the host is overloaded or its disk hangs',
     ],
   })
 }

@@ -49,7 +49,7 @@ export function unreachableError(
   return new (noAnswerCodes.has(code) ? HostSilent : DeployError)({
     code: 'ssh-unreachable',
     ...wording,
-    next: [...localNetworkHints(code), wording.next],
+    next: [...localNetworkHints(code), wording.next].flat(),
     host: name,
     tried: `TCP connection to ${host}, port ${port}`,
     answered: output ?? code,
@@ -61,7 +61,7 @@ export function unreachableError(
 const noAnswerCodes: ReadonlySet<string> = new Set(['ENOTFOUND', 'EHOSTUNREACH', 'ETIMEDOUT'])
 
 /** Each message names the address, because `status` and warnings print only the message. */
-const wordingsFor = (host: string, addressText: string): Record<string, Headline & { next: string }> => ({
+const wordingsFor = (host: string, addressText: string): Record<string, Headline & { next: string | string[] }> => ({
   ENOTFOUND: {
     code: 'ssh-name-unknown',
     message: `the name is not known to DNS: ${host}`,
@@ -73,8 +73,12 @@ const wordingsFor = (host: string, addressText: string): Record<string, Headline
   },
   ECONNREFUSED: {
     code: 'ssh-refused',
-    message: `the connection was refused: nothing listens on ${addressText}`,
-    next: 'see whether sshd runs, and whether it uses this port (ssh.port)',
+    message: `the connection to ${addressText} was refused: by a firewall or its rate limit, or because no sshd listens there`,
+    next: [
+      'if SSH worked a moment ago, wait 30 s without connecting: `ufw limit` rejects the sixth connection within that time',
+      'to exempt this controller, on the host: ufw insert 1 allow from CONTROLLER_ADDRESS',
+      'otherwise see whether sshd runs, and whether it uses this port (ssh.port)',
+    ],
   },
   EHOSTUNREACH: {
     message: `no route to the host at ${addressText}`,

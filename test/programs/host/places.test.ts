@@ -129,7 +129,7 @@ describe('a host with two possible addresses', () => {
       message: 'cannot be reached at any of its addresses: 127.0.0.1, 127.0.0.2',
       tried: `SSH to root@127.0.0.1, port ${refusing.port} and root@127.0.0.2, port ${silent.port}`,
       answered: [
-        `root@127.0.0.1, port ${refusing.port}: the connection was refused: nothing listens on 127.0.0.1, port ${refusing.port} (ECONNREFUSED)`,
+        `root@127.0.0.1, port ${refusing.port}: the connection to 127.0.0.1, port ${refusing.port} was refused: by a firewall or its rate limit, or because no sshd listens there (ECONNREFUSED)`,
         `root@127.0.0.2, port ${silent.port}: no answer within 0.4 s from 127.0.0.2, port ${silent.port}`,
       ].join('\n'),
       next: [expect.stringContaining('sshd runs'), expect.stringContaining('firewall')],

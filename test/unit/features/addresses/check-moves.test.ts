@@ -72,6 +72,12 @@ test.each<[string, Move[], Record<string, Partial<ReachedHost>>, Facts]>([
     coded('host-of-another', 'node3', 'node2'),
   ],
   [
+    'an old address that has moved to the host of another member',
+    [move('node2', { address: '10.0.0.9' })],
+    { node2: on('10.0.0.2', { files: new Map([['/etc/etcd/etcd.env', file('ETCD_NAME=node3\n')]]) }) },
+    { ...coded('host-of-another', '10.0.0.2', 'node3', 'node2'), next: [expect.stringContaining("host: '10.0.0.9'")] },
+  ],
+  [
     'an address that the host lacks',
     [move('node2', { address: '10.0.0.9' })],
     { node2: on('10.0.0.2') },

@@ -15,8 +15,8 @@ describe('errors of ssh', () => {
   it.each([
     ['ssh: Could not resolve hostname x: Name or service not known', 'the name is not known to DNS: 10.0.0.1'],
     ['ssh: Could not resolve hostname x: Temporary failure in name resolution', 'no DNS server answered'],
-    ['ssh: connect to host 10.0.0.1 port 2222: Connection refused', 'nothing listens on 10.0.0.1, port 2222'],
-    ['ssh: connect to host 10.0.0.19 port 22: Connection refused', 'nothing listens on 10.0.0.19, port 22'],
+    ['ssh: connect to host 10.0.0.1 port 2222: Connection refused', '10.0.0.1, port 2222 was refused'],
+    ['ssh: connect to host 10.0.0.19 port 22: Connection refused', '10.0.0.19, port 22 was refused'],
     ['ssh: connect to host 10.0.0.1 port 2222: No route to host', 'no route to the host at 10.0.0.1, port 2222'],
     ['ssh: connect to host 10.0.0.1 port 2222: Network is unreachable', 'no route to its network'],
     ['ssh: connect to host 10.0.0.1 port 2222: Connection timed out', 'no answer from 10.0.0.1, port 2222'],
