@@ -1,12 +1,10 @@
 import { DeployError, warningOf } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
-import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { wireCredentials } from '#desired/peer-port.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
 import { runScript } from '#engine/run-script.ts'
-import { starterText } from '#etcd/found-member.ts'
 import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, RevealSecret, NodeName } from '#inventory/model.ts'
 import { clientUrls } from '#inventory/network/urls.ts'
@@ -49,6 +47,7 @@ import type { StatusWarning } from '#session/status-section.ts'
 import type { StoredState } from '#state/state.ts'
 import { observeDrift, currentStage, type ObservedDrift, type OperationProgress } from './drift.ts'
 import { downgradeWarnings } from './enabled-downgrade.ts'
+import { driftOfFound } from './found-drift.ts'
 import { historyWarnings } from './history.ts'
 import { urlsToAsk } from './member-reading.ts'
 import { peerNameWarnings } from './peer-names.ts'
@@ -110,7 +109,7 @@ export async function readStatus(
         : observeFormerMembers({ cluster, signal, reveal }, formerMembers, (settings) =>
             isOfPresentCluster(pki, settings),
           ),
-      driftOfUnconverted(observed) ??
+      driftOfFound(cluster, observed) ??
         // If a removal is stalled, report only that. The advice of other refusals would ignore the leaving member.
         (stalled && { kind: 'seen' as const, changes: [], refused: [stalled.error] }) ??
         observeDrift(
@@ -251,15 +250,6 @@ async function readPki(state: StoredState): Promise<{ pki: PkiStore | undefined;
       error instanceof DeployError ? warningOf(error) : { host: undefined, message: (error as Error).message, next: [] }
     return { pki: undefined, pkiWarnings: [{ ...warning, severity: 'attention' }] }
   }
-}
-
-/** Skips the drift if another tool has set up a member, as `up` does not change such members. */
-function driftOfUnconverted(observed: ObservedState): ObservedDrift | undefined {
-  const found = reachedHosts(observed).flatMap(([name, hostState]) =>
-    hostState.found === undefined ? [] : [`${name} runs ${starterText(hostState.found.starter)}`],
-  )
-  if (found.length === 0) return undefined
-  return { kind: 'not-seen', why: `${found.join(', ')}; to convert the members: ${suggest`adopt --convert`}` }
 }
 
 /** Returns undefined if the desired state cannot be computed. The drift then contains the reason. */
