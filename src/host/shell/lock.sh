@@ -49,9 +49,17 @@ ed_clear() { # folder
   done
 }
 
+# The shell's own message does not tell a full file system from other errors.
+ed_cannot_write() { # folder
+  ed_at=$1; while [ ! -d "${ed_at:-/}" ]; do ed_at=${ed_at%/*}; done
+  case " $(stat -f -c '%f %d' -- "${ed_at:-/}") " in *' 0 '*) ed_mark unwritable full ;; *) ed_mark unwritable ;; esac
+  ed_done
+  exit 1
+}
+
 ed_lock() { # folder, token, holder
   # shellcheck disable=SC2174 # umask is 077
-  mkdir -p -m 700 -- "$1" && : >>"$1/controller.lock" && : >>"$1/scripts.lock" || exit 1
+  mkdir -p -m 700 -- "$1" && true >>"$1/controller.lock" && true >>"$1/scripts.lock" || ed_cannot_write "$1"
   exec 8<"$1/controller.lock"
   # Wait briefly: a controller that has just ended may still be releasing the lock
   if ! flock -n 8 && ! flock -w 2 8; then
@@ -63,7 +71,7 @@ ed_lock() { # folder, token, holder
   ed_folder=$1
   trap 'ed_free' EXIT
   trap 'exit 1' HUP INT TERM PIPE
-  printf '%s\n' "$2" "$$" "$3" >"$1/holder.new" && mv -f "$1/holder.new" "$1/holder" || exit 1
+  printf '%s\n' "$2" "$$" "$3" >"$1/holder.new" && mv -f "$1/holder.new" "$1/holder" || ed_cannot_write "$1"
   ed_end_scripts "$1" || { ed_mark stuck; ed_done; exit 1; }
   ed_clear "$1"
   # From now on, the next holder may end this process like any script

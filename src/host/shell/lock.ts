@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { Fence, HeldByOther, LockOptions, Locked, Script } from '../host.ts'
 import { blockOutput, stdoutLimitBytes } from './block-output.ts'
 import { composeBlocks, composeScript } from './compose.ts'
-import { lockHolderExited, scriptsStuck, tooMuchOutput } from './failures.ts'
+import { lockHolderExited, lockUnwritable, scriptsStuck, tooMuchOutput } from './failures.ts'
 import { composeLock } from './lock-script.ts'
 import type { RootShell } from './shell.ts'
 import { talk, type Talk } from './talk.ts'
@@ -48,6 +48,7 @@ export async function takeLock(
           else if (word === 'end') output.end(Number(rest[0]), Number(rest[1]))
           else if (word === 'held') otherHolder = rest.join(' ')
           else if (word === 'stuck') ownConversation.fail(scriptsStuck(attempt))
+          else if (word === 'unwritable') ownConversation.fail(lockUnwritable(attempt, fence.dir, rest[0] === 'full'))
         },
       },
     )
