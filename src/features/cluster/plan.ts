@@ -10,6 +10,7 @@ import { memberRemarks } from '#preflight/remarks.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { openProvider } from '#session/stages/etcd-provider.ts'
+import { announceZones } from '#session/zones.ts'
 import type { PlannedOperations } from './plan-operations.ts'
 import { briefPlanText, planText } from './plan-text.ts'
 import { answerPlan, checkedState, wavesOf } from './plan-waves.ts'
@@ -33,6 +34,7 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const after = waves.flat().reduce((state, change) => change.predict(state), beforeUp)
     refuse(session, memberRemarks(cluster, observed, after))
     refuse(session, await checkBackupSpace(session))
+    await announceZones(session, cluster.nodes)
 
     const isUnsure =
       !provider.hasBinaries() && reachedHosts(observed).some(([, hostState]) => hostState.process !== undefined)

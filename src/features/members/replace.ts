@@ -39,6 +39,7 @@ import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
+import { announceZones, placedVoters } from '#session/zones.ts'
 import { reportOldData } from './archive-old-data.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
@@ -195,6 +196,12 @@ async function planReplacement(
     // The controller must be able to record the old host in `pki/`, and to issue the resulting cluster's certificates.
     needs: { pki: oldHost !== undefined, leadsTo: join.setUpFor(withNewAddresses(memberSession.cluster, moves)) },
     ask: async () => {
+      // The user may have given the node another zone for its new host. `pki/` has the previous one.
+      const placed = placedVoters(memberSession.cluster, observed)
+      const zone = recordedMembers?.find((member) => member.name === name)?.zone ?? node.zone
+      const before = placed.map((voter) => (voter.name === name && zone !== undefined ? { name, zone } : voter))
+      const after = [...placed.filter((voter) => voter.name !== name), node]
+      await announceZones(session, after, resumedRecord === undefined ? before : undefined)
       await confirmLeaving(
         { ...session, cluster: withNewAddresses(session.cluster, moves) },
         { name, id, oldHost },
