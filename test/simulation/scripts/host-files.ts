@@ -19,7 +19,7 @@ export const changingFiles: Models = {
   'steps/discard-rollback-files.sh': removeAll,
   'cat -- "$1" 2>/dev/null || :': ({ machine, args }) => textOf(machine, args[0]),
   'session/operation/remove-record.sh': removeAll,
-  'ls -- "$1" || :': ({ machine, args: [path = ''] }) => linesOf(entriesOf(machine, path)),
+  '[ ! -e "$1" ] || ls -- "$1"': ({ machine, args: [path = ''] }) => linesOf(entriesOf(machine, path)),
   'engine/remove-own-record.sh': ({ machine, args: [path = '', mark = ''] }) => {
     if (textOf(machine, path).includes(mark)) remove(machine, path)
   },

@@ -7,6 +7,7 @@ import { unlessFailing } from '#observe/data/read-pages.ts'
 import { timeOfSnapshot, savedOnController } from '#session/operation/snapshot-before.ts'
 import type { Session } from '#session/session.ts'
 import { keptDirectory } from '#snapshots/keep-on-host.ts'
+import { cleanLine } from '#ui/text.ts'
 
 /**
  * Operations save a snapshot before they change the cluster. Warns if the last of these has a higher revision than the
@@ -45,11 +46,16 @@ interface Saved {
 }
 
 /** `--use-backup` leaves its snapshot on a host if the cluster has no backups. */
-async function listKeptSnapshots({ cluster, connections, signal }: Session, host: string): Promise<Saved[]> {
+async function listKeptSnapshots({ cluster, connections, signal, emit }: Session, host: string): Promise<Saved[]> {
   if (connections.get(host)?.kind !== 'connected') return []
   const directory = keptDirectory(cluster)
   const options = { what: `list ${directory}`, signal, timeoutMs: 30_000 }
-  const { stdout } = await runScript(hostOf(connections, host), { text: 'ls -- "$1" || :', args: [directory] }, options)
+  const script = { text: '[ ! -e "$1" ] || ls -- "$1"', args: [directory] }
+  const { code, stdout, stderr } = await runScript(hostOf(connections, host), script, options)
+  if (code !== 0) {
+    const message = `it is unknown whether ${directory} has a newer snapshot: ${cleanLine(stderr)}`
+    emit({ type: 'warning', code: 'host-unreadable', host, message })
+  }
   return stdout.split('\n').flatMap((name) => {
     const timeMs = timeOfSnapshot(cluster, name)
     return timeMs === undefined ? [] : [{ host, path: `${directory}/${name}`, timeMs }]
