@@ -18,6 +18,8 @@ type Check =
   | 'release'
   /** Leftovers of earlier members and clusters, and the requirements of the peer port and of an external signer. */
   | 'whole cluster'
+  /** The hosts of held members, if `on` names them. Other runs neither check nor change these. */
+  | 'held members'
 
 type Write =
   /** `pki/`, and the certificates, binaries and secrets of the hosts. */
