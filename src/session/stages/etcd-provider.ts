@@ -33,6 +33,7 @@ import type { Session } from '../session.ts'
 import { isPartOfRestore, type ChangeRun, type ProviderOptions } from './cluster-change.ts'
 import { clusterProblems, withoutRemoved } from './cluster-problems.ts'
 import { decideFittingBootstrapState } from './fitting-formation.ts'
+import { withoutHeldHosts } from './held-hosts.ts'
 import { someMembers, wholeInventory } from './scope.ts'
 import { readSecrets } from './step-inputs.ts'
 
@@ -126,7 +127,8 @@ export class EtcdProvider implements ClusterProvider {
       const adjusted = asUnmanagedHost(this.#cluster, name, hostState)
       return this.#options.correct?.(this.#cluster, name, adjusted) ?? adjusted
     }
-    return { hosts: new Map([...readings].map(([name, reading]) => [name, parse(name, reading)])) }
+    const hosts = new Map([...readings].map(([name, reading]) => [name, parse(name, reading)]))
+    return withoutHeldHosts(this.#cluster, this.#options, { hosts })
   }
 
   /** Reads the member lists in the databases of stopped members, so that they can be compared before one starts. */
