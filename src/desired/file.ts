@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto'
 import type { Change } from '#engine/playbook.ts'
 import type { FilePut } from '#host/host.ts'
 import type { NodeName } from '#inventory/model.ts'
+import { forRunningMember, hasOwners } from '#observe/renumbered.ts'
 import { reached, withHost, type ObservedFile, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { unifiedDiff } from './unified-diff.ts'
 
@@ -20,18 +21,19 @@ export function bytesContent(bytes: Uint8Array): Extract<FilePut['content'], { k
 }
 
 /** Returns how the file on the host differs from the desired one, or undefined. */
-function difference(observed: ObservedFile | undefined, desired: DesiredFile): string | undefined {
+function difference(host: ReachedHost | undefined, desired: DesiredFile): string | undefined {
+  const observed = host?.files.get(desired.path)
   if (observed === undefined) return 'missing'
   if (observed.sha256 !== desired.content.sha256) return 'differs'
   if (observed.mode !== desired.mode) return `mode ${octal(observed.mode)} instead of ${octal(desired.mode)}`
-  if (observed.owner !== desired.owner || observed.group !== desired.group)
+  if (!hasOwners(observed, desired, host))
     return `owner ${observed.owner}:${observed.group} instead of ${desired.owner}:${desired.group}`
   return undefined
 }
 
 /** Returns the files that the host lacks, or has with another content, mode or owner. */
 export function differing(host: ReachedHost, desiredFiles: readonly DesiredFile[]): DesiredFile[] {
-  return desiredFiles.filter((desired) => difference(host.files.get(desired.path), desired) !== undefined)
+  return desiredFiles.filter((desired) => difference(host, desired) !== undefined)
 }
 
 /** Returns a change that installs several files at once: either all or none. */
@@ -43,7 +45,7 @@ export function putFiles(
 ): Change<ObservedState> {
   const hostState = reached(observed, host)
   const reasons = desiredFiles.flatMap((desired) => {
-    const reason = difference(hostState?.files.get(desired.path), desired)
+    const reason = difference(hostState, desired)
     return reason === undefined ? [] : [`${desired.path} ${reason}`]
   })
   const diff = filesDiff(hostState, desiredFiles)
@@ -52,7 +54,7 @@ export function putFiles(
     what,
     why: reasons.join(', '),
     ...(diff === '' ? {} : { diff }),
-    script: { text: 'install_files', files: desiredFiles },
+    script: { text: 'install_files', files: desiredFiles.map((desired) => forRunningMember(desired, hostState)) },
     timeoutMs: 120_000,
     predict: (before) => withHost(before, host, (current) => ({ files: withInstalled(current, desiredFiles) })),
   }

@@ -16,9 +16,9 @@ export function nextWave<W, S>(steps: readonly Step<W, S>[], desired: W, observe
   for (const [index, step] of steps.entries()) {
     const changes = step.next(desired, predicted)
     if (changes.length === 0) continue
-    const down = changes.find((change) => change.takesDown !== undefined)
-    // A change that takes a member down runs alone, after the changes that were collected so far.
-    if (down !== undefined) return wave.length === 0 ? [down] : wave
+    const single = changes.find(({ takesDown, isAlone }) => takesDown !== undefined || isAlone === true)
+    // A change that takes a member down, or could harm one, runs alone, after the changes that were collected so far.
+    if (single !== undefined) return wave.length === 0 ? [single] : wave
     // A barrier step starts only once all earlier changes have succeeded on all hosts, so it begins a new wave.
     if (step.barrier === true && wave.length > 0) return wave
     wave.push(...changes)

@@ -43,6 +43,10 @@ export interface Change<S> {
    * quorum check.
    */
   takesDown?: string
+  /** The directories that the script puts right before that member starts again, besides the files that it installs. */
+  repairs?: readonly string[]
+  /** The change could harm a running member, so it has a wave of its own, and a failure spares all other hosts. */
+  isAlone?: true
   /** The change is safe only in the present state, so all hosts are read and checked again before it. */
   needsFreshReading?: true
   /** The script tests its own result, so no host is read between two waves of such changes. */

@@ -35,6 +35,7 @@ export interface ReachedHost {
   accounts: { user: boolean; group: boolean; adminGroup: boolean }
   unit: ObservedUnit
   added: AddedToService
+  dependents?: ObservedDependents | undefined
   /** Packages of the distribution that contain an etcd server, with their status in dpkg's words. */
   packages?: readonly { name: string; status: string }[]
   hasKubeadm?: true
@@ -224,6 +225,44 @@ export interface ObservedProcess {
    * exits.
    */
   dataIsDeleted?: true
+  /** Absent in a prediction, and for a member that another tool runs. */
+  nextStart?: ObservedNextStart
+}
+
+/** How the next start of a running member would differ from its process. */
+export interface ObservedNextStart {
+  /** The present names of the open files of database and log that are not the files at the inventory's paths. */
+  lostFiles: readonly string[]
+  processIds: AccountIds
+  /** The inventory's user and group, and their IDs, if both exist and the unit names them. */
+  account: { user: string | undefined; group: string | undefined }
+  accountIds: AccountIds
+  /** What that account cannot do with the existing files that etcd needs. */
+  denials: readonly Denial[]
+  /** The error, if the host could not try that. */
+  untried?: string | undefined
+}
+
+export interface AccountIds {
+  uid: number | undefined
+  gid: number | undefined
+}
+
+export interface Denial {
+  /** `enter` is for a directory on the way to a file. */
+  need: 'enter' | 'run' | 'read' | 'write'
+  path: string
+}
+
+/** The units to which systemd would pass a stop of the member on, directly or not. */
+export interface ObservedDependents {
+  running: readonly string[]
+  /** Those of them that follow a stop in any case, because of `BindsTo=`. A restart spares them too. */
+  bound: readonly string[]
+  /** Those that a stop of ours has taken down, and that have not run since. */
+  stopped: readonly string[]
+  /** systemd has failed to answer for one of them. */
+  isIncomplete: boolean
 }
 
 export interface ObservedFile {

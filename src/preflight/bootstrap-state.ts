@@ -17,8 +17,8 @@ import { stateOfMember } from '#observe/member-state.ts'
 import { isHealthy, memberList, memberOfNode, waitsForPeers } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
-import { checkDeletedData } from './data/deleted.ts'
 import { checkDataPaths } from './data/elsewhere.ts'
+import { checkLostFiles } from './data/lost-files.ts'
 import { missingDataError, notMounted, unmounted } from './data/missing.ts'
 import { checkForeignData } from './data/other-cluster.ts'
 import { nodeMembershipProblems } from './members/membership.ts'
@@ -74,7 +74,7 @@ function checkExistingCluster(
   const selectedNames = new Set(selected.hosts.keys())
   const dataProblems = [
     ...checkDataPaths(cluster, observed, selectedNames),
-    ...(joins === undefined ? checkDeletedData(cluster, observed, selectedNames) : []),
+    ...(joins === undefined ? checkLostFiles(cluster, observed, selectedNames) : []),
   ]
   if (dataProblems.length > 0) return { refused: dataProblems }
   const isOfThisCluster = (name: NodeName): boolean =>

@@ -15,6 +15,7 @@ import { missingBinaries } from './missing-binaries.ts'
 import { networkProblems } from './network.ts'
 import { checkDataDirectory, foreignWrapper, pathProblems } from './paths.ts'
 import { peerLinkProblems, type LinkPurpose } from './peer-links.ts'
+import { nextStartWarnings } from './quorum/next-start.ts'
 import { serviceProblems } from './service.ts'
 import { settingsFitProblems } from './settings-fit.ts'
 import { recorderProblems, systemProblems } from './system.ts'
@@ -125,6 +126,7 @@ function hostProblems(
     ...(ownsData ? [] : checkDataDirectory(cluster, node.name, hostState)),
     ...spaceProblems(cluster, node, hostState, { hasQuorum: hasQuorum(cluster, observed) }),
     ...serviceProblems(cluster, node, hostState),
+    ...nextStartWarnings(cluster, node.name, hostState),
     ...settingsFitProblems(cluster, node, hostState),
   ]
 }

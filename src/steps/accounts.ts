@@ -6,7 +6,7 @@ import { changeEach } from './host-change.ts'
 export const accounts: EtcdStep = {
   name: 'accounts',
   next: ({ cluster }, observed) =>
-    changeEach(observed, ({ accounts: existing }) => {
+    changeEach(observed, ({ accounts: existing, process, found }) => {
       const { user, group, adminGroup } = cluster.service
       const missing = [
         ...(existing.group ? [] : [`group ${group}`]),
@@ -14,10 +14,13 @@ export const accounts: EtcdStep = {
         ...(existing.adminGroup ? [] : [`group ${adminGroup}`]),
       ].join(', ')
       if (missing === '') return undefined
+      // An account that was deleted under a running member gets its IDs back, which the member's files still have.
+      const isOurs = found === undefined && process?.environment['DEPLOYED_UNIT'] !== undefined
+      const { uid = '', gid = '' } = (isOurs ? process.nextStart?.processIds : undefined) ?? {}
       return {
         what: `create ${missing}`,
         why: `${missing} missing`,
-        script: { text: makeAccounts, args: [user, group, adminGroup] },
+        script: { text: makeAccounts, args: [user, group, adminGroup, String(uid), String(gid)] },
         timeoutMs: 30_000,
         after: () => ({ accounts: { user: true, group: true, adminGroup: true } }),
       }

@@ -70,7 +70,7 @@ function isUntested({ issue }: CertificateGroup, desired: DesiredState, observed
 }
 
 function installChange(
-  { host, wrong, serves }: PendingInstall,
+  { host, hostState, wrong, serves }: PendingInstall,
   desired: DesiredState,
   observed: ObservedState,
   isFirst: boolean,
@@ -78,6 +78,11 @@ function installChange(
   const what = `install ${wrong.map((group) => group.what).join(', ')}`
   const files = wrong.flatMap((group) => group.files)
   const change = putFiles(observed, host, what, files)
+  // Only the permissions of a file that has the right content differ.
+  const setsPermissions = differing(hostState, files).some(
+    ({ path, content }) => hostState.files.get(path)?.sha256 === content.sha256,
+  )
+  if (serves && setsPermissions) return { ...withConnectionTest(change, desired, observed, isFirst), isAlone: true }
   return serves && wrong.some(({ issue }) => issue !== undefined)
     ? withConnectionTest(change, desired, observed, isFirst)
     : change

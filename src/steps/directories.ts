@@ -6,8 +6,18 @@ import type { EtcdStep, EtcdChange } from '#desired/state.ts'
 import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { otherDataOwner } from '#observe/data/data-owner.ts'
-import { reachedHosts, withFiles, type ObservedFile, type ReachedHost } from '#observe/state.ts'
+import { isHealthy } from '#observe/members.ts'
+import { forRunningMember, hasOwners } from '#observe/renumbered.ts'
+import {
+  reached,
+  reachedHosts,
+  withFiles,
+  type ObservedFile,
+  type ObservedState,
+  type ReachedHost,
+} from '#observe/state.ts'
 import { changeEach, hostChange } from './host-change.ts'
+import { withDirectoryTest } from './prove-directories.ts'
 
 /**
  * The step that creates a member's directories and sets their permissions. It leaves the files in them alone, except
@@ -17,32 +27,56 @@ import { changeEach, hostChange } from './host-change.ts'
 export const directories: EtcdStep = {
   name: 'directories',
   next: ({ cluster }, observed) => [
-    ...changeEach(observed, (hostState, host) => {
-      const wrong = desiredDirectories(clusterOn(cluster, host), hostState).filter((desired) =>
-        differs(hostState, desired),
-      )
-      if (wrong.length === 0) return undefined
-      const predicted = wrong.map(({ path, mode, owner, group }): [string, ObservedFile] => {
-        const existing = hostState.files.get(path)
-        const account = { owner: owner ?? existing?.owner ?? '', group: group ?? existing?.group ?? '' }
-        return [path, { type: 'directory', size: 0, modifiedS: 0, mode, ...account }]
-      })
-      const reasons = wrong.map(
-        ({ path }) => `${path} ${hostState.files.has(path) ? 'has other permissions' : 'missing'}`,
-      )
-      return {
-        what: 'create directories',
-        why: reasons.join(', '),
-        script: {
-          text: makeDirectories,
-          args: wrong.flatMap(({ path, mode, owner = '', group = '' }) => [path, mode.toString(8), owner, group]),
-        },
-        timeoutMs: 30_000,
-        after: (before) => ({ files: withFiles(before, predicted) }),
-      }
-    }),
+    ...withTests(
+      cluster,
+      observed,
+      changeEach(observed, (hostState, host) => {
+        const wrong = wrongDirectories(clusterOn(cluster, host), hostState)
+        if (wrong.length === 0) return undefined
+        const predicted = wrong.map(({ path, mode, owner, group }): [string, ObservedFile] => {
+          const existing = hostState.files.get(path)
+          const account = { owner: owner ?? existing?.owner ?? '', group: group ?? existing?.group ?? '' }
+          return [path, { type: 'directory', size: 0, modifiedS: 0, mode, ...account }]
+        })
+        const reasons = wrong.map(
+          ({ path }) => `${path} ${hostState.files.has(path) ? 'has other permissions' : 'missing'}`,
+        )
+        return {
+          what: 'create directories',
+          why: reasons.join(', '),
+          script: {
+            text: makeDirectories,
+            args: wrong
+              .map((desired) => forRunningMember(desired, hostState))
+              .flatMap(({ path, mode, owner = '', group = '' }) => [path, mode.toString(8), owner, group]),
+          },
+          timeoutMs: 30_000,
+          after: (before) => ({ files: withFiles(before, predicted) }),
+        }
+      }),
+    ),
     ...reachedHosts(observed).flatMap(([host, hostState]) => changeDataOwner(cluster, host, hostState)),
   ],
+}
+
+/**
+ * A running member reads its keys at each connection, so other permissions can lock its clients out. This adds a test
+ * to the changes that set such permissions.
+ */
+function withTests(cluster: Cluster, observed: ObservedState, changes: EtcdChange[]): EtcdChange[] {
+  const atRisk = cluster.nodes.filter(({ name }) => {
+    const hostState = reached(observed, name)
+    if (hostState === undefined || hostState.found !== undefined || !isHealthy(hostState)) return false
+    return wrongDirectories(clusterOn(cluster, name), hostState).some(({ path }) => hostState.files.has(path))
+  })
+  return changes.flatMap((change) => {
+    const node = atRisk.find(({ name }) => name === change.host)
+    return node === undefined ? change : withDirectoryTest(change, cluster, node)
+  })
+}
+
+function wrongDirectories(cluster: HostCluster, hostState: ReachedHost): DesiredDirectory[] {
+  return desiredDirectories(cluster, hostState).filter((desired) => differs(hostState, desired))
 }
 
 function desiredDirectories(cluster: HostCluster, hostState: ReachedHost): DesiredDirectory[] {
@@ -68,9 +102,7 @@ function desiredDirectories(cluster: HostCluster, hostState: ReachedHost): Desir
 
 function differs(hostState: ReachedHost, desired: DesiredDirectory): boolean {
   const observed = hostState.files.get(desired.path)
-  if (observed === undefined) return true
-  const { mode, owner = observed.owner, group = observed.group } = desired
-  return observed.mode !== mode || observed.owner !== owner || observed.group !== group
+  return observed === undefined || observed.mode !== desired.mode || !hasOwners(observed, desired, hostState)
 }
 
 const makeDirectories = shellFile(import.meta.url, './make-directories.sh')

@@ -28,8 +28,7 @@ for path do
 done
 install_files
 restore() { for side in $sides; do set -- "$side"/*; [ ! -e "$1" ] || mv -f -t "${side%/*}" -- "$@"; done; }
-# A busy member may fail to answer, so try three times.
-three_tries() { for pause in 1 1 0; do output=$("$@" 2>&1) && return; sleep "$pause"; done; return 1; }
+. ./scripts/three-tries.sh
 status() { etcdctl_soon endpoint status; }
 # This tests only whether the other member accepts our certificate, so its own certificate need not be valid.
 status_of_other() (

@@ -5,7 +5,10 @@ import { isHealthy, isLeader, memberArguments, successorsOf, stopOrderOf } from 
 import { undialable } from '#observe/network/failed-links.ts'
 import { certificateAddressPattern, peersToReach, reachesPeers } from '#observe/network/peer-connections.ts'
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
+import { renumberings, renumberingText } from '#observe/renumbered.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
+import { withDependents } from './dependents.ts'
+import { withRenumberedFiles } from './renumber-files.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
 import { healthyAfterStart } from './start.ts'
@@ -27,7 +30,14 @@ export const restartIfOutdated: Pick<RestartRule, 'replaces' | 'reasonFor'> = {
  * last.
  */
 export const rollingRestart: EtcdStep = {
-  ...restartStep({ name: 'rolling restart', ...restartIfOutdated }),
+  ...restartStep({
+    name: 'rolling restart',
+    ...restartIfOutdated,
+    reasonFor: (member, hostState, ...rest) =>
+      restartIfOutdated.reasonFor(member, hostState, ...rest) ??
+      (renumberingText(renumberings(hostState)) || undefined),
+    alter: (change, _, { cluster }, observed) => withRenumberedFiles(change, cluster, observed),
+  }),
   inputs: { settings: 'restarted' },
 }
 
@@ -111,7 +121,7 @@ function restartChange(
   return {
     host,
     what: 'restart the member',
-    why,
+    why: withDependents(why, 'restart', hostState),
     ...(diff === '' ? {} : { diff }),
     takesDown: host,
     script: {

@@ -10,3 +10,4 @@ restarts_before=0
 begin_job start
 await_member "$deadline" '' || { report; exit 1; }
 rm -f -- "$folder.stopped"
+start_dependents

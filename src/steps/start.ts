@@ -17,6 +17,7 @@ import {
 } from '#observe/state.ts'
 import { pushAsItStarts } from './binaries.ts'
 import { insteadOfStart } from './catch-up.ts'
+import { startDependents } from './dependents.ts'
 import { changeDataOwner } from './directories.ts'
 import { bootstrapMarkerFiles, withBootstrapMarker } from './formed-marker.ts'
 import { hostChange } from './host-change.ts'
@@ -41,9 +42,11 @@ export const start: EtcdStep = {
   barrier: true,
   next: (desired, observed) => {
     const restartTogether = mayRestartTogether(desired, observed)
+    const dependentStarts = startDependents.next(desired, observed)
     return reachedHosts(observed).flatMap(([host, hostState]) => {
       const member = desired.members.get(host)
-      if (member === undefined || isHealthy(hostState)) return []
+      if (member === undefined) return []
+      if (isHealthy(hostState)) return dependentStarts.filter((change) => change.host === host)
       // A stopped member first gets the ownership of its data, unless another tool has set it up (`found`). If catching
       // up would take its database over the quota, `insteadOfStart` shrinks that first.
       if (hostState.process === undefined)
@@ -220,11 +223,12 @@ function startChange(
 export function healthyAfterStart(
   current: ReachedHost,
   { environment }: Pick<DesiredMember, 'environment'>,
-): Pick<ReachedHost, 'unit' | 'process'> & { etcd: ObservedEtcd } {
+): Pick<ReachedHost, 'unit' | 'process' | 'dependents'> & { etcd: ObservedEtcd } {
   const etcdBefore = current.etcd ?? { status: undefined, members: undefined, clusterId: placeholderClusterId }
   return {
     unit: { ...current.unit, loaded: true, active: 'active', sub: 'running' },
     process: { executable: '', upS: 0, environment },
+    ...(current.dependents && { dependents: { ...current.dependents, stopped: [] } }),
     etcd: { ...etcdBefore, healthy: true, trouble: '' },
   }
 }

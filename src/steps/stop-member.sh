@@ -2,9 +2,10 @@
 
 transferee=$1; shift
 . ../observe/use-member.sh
+. ./scripts/stop-unit.sh
 
 . ./scripts/hand-over.sh
 
 echo 'state stopping'
-systemctl stop "$unit"
+stop_unit
 systemctl reset-failed "$unit" 2>/dev/null || :

@@ -13,6 +13,7 @@ import { startReleaseServer } from '../lab/releases/server.ts'
 import { openRecorder } from '../results/recorder.ts'
 import { allTests, walkTest } from '../results/required.ts'
 import temporaryFolder from '../temporary-folder.ts'
+import { hostChangeNames } from './host-changes.ts'
 import { moves } from './moves.ts'
 import { drawStep, tallyText, type Success } from './step.ts'
 import { walk, type SavedWalk, type Walking } from './walk.ts'
@@ -50,6 +51,7 @@ async function main(): Promise<number> {
   const random = seededRandom(seed)
   let steps = 0
   let failures = 0
+  let hostChanges = 0
   const isOver = (): boolean => steps >= mostSteps || Date.now() > untilMs
   const walking: Walking = {
     seed,
@@ -57,7 +59,13 @@ async function main(): Promise<number> {
     next(model) {
       if (isOver()) return undefined
       steps++
-      return saved?.steps[steps - 1] ?? drawStep(moves, model, successesIn(tally), random)
+      if (saved !== undefined) return saved.steps[steps - 1]
+      const step = drawStep(moves, model, successesIn(tally), random)
+      // The changes take turns, so that 50 steps have each of them. A paused operation would refuse some repairs.
+      const hostChange = hostChangeNames[(seed + hostChanges) % hostChangeNames.length]
+      if (hostChange === undefined || model.isPaused || steps % 2 === 0) return step
+      hostChanges++
+      return { ...step, hostChange }
     },
     onPassed: (successes) => appendFileSync(tally, `${JSON.stringify(successes)}\n`),
   }

@@ -30,6 +30,8 @@ export interface Step {
   colleague: ControllerName
   /** Selects among the members, snapshots and the like. */
   pick: number
+  /** What somebody else does to a host before the move. */
+  hostChange?: string
   setback?: Setback
   fault?: { name: (typeof faults)[number]; command: string; event: number }
 }
@@ -76,9 +78,9 @@ export function picked<T>(values: readonly T[], pick: number): T {
   return value
 }
 
-export function stepText({ move, by, setback, fault }: Step): string {
+export function stepText({ move, by, hostChange, setback, fault }: Step): string {
   const struck = fault && `${fault.name} at event ${fault.event} of ${fault.command}`
-  return [move, by, setback, struck].filter((part) => part !== undefined).join(' · ')
+  return [move, by, hostChange, setback, struck].filter((part) => part !== undefined).join(' · ')
 }
 
 export function tallyText(moves: readonly Move[], tally: readonly Success[]): string {

@@ -9,6 +9,7 @@ import { mustRun } from '../lab/process.ts'
 import { lineOf } from './advice.ts'
 import { decisionProblems, hostProblems, logProblems, openings } from './checks.ts'
 import { backupProblems } from './copies.ts'
+import { changeHost, clientUnitProblems } from './host-changes.ts'
 import { failIfAny, membersOf, type Model } from './model.ts'
 import { moves } from './moves.ts'
 import { stepText, type Step, type Success } from './step.ts'
@@ -70,8 +71,9 @@ async function takeStep(turn: Turn): Promise<Success[]> {
   const move = moves.find(({ name }) => name === step.move)
   if (move === undefined || move.when?.(model) === false) throw new Error(`this move is not possible: ${step.move}`)
   const beganMs = Date.now()
-  if (step.setback !== undefined) turn.controller.setBack(step.setback, turn.pick(world.earlier))
   await world.clients.begin(turn.number)
+  if (step.hostChange !== undefined) await changeHost(new Turn(world, withoutFault(step), turn.number), step.hostChange)
+  if (step.setback !== undefined) turn.controller.setBack(step.setback, turn.pick(world.earlier))
   await move.play(turn)
   const status = await settle(turn)
   const hitsMembers = turn.wasHit && !['kill', 'Ctrl-C', 'ssh reset'].includes(step.fault?.name ?? '')
@@ -81,11 +83,16 @@ async function takeStep(turn: Turn): Promise<Success[]> {
     decisionProblems(world, status),
     world.clients.head().then((head) => backupProblems(world, head)),
     logProblems(world),
+    clientUnitProblems(world, hitsMembers),
     ...membersOf(model).map((host) => hostProblems(world, host, beganMs)),
   ])
   failIfAny(problems.flat())
   await remember(turn)
   return turn.successes.filter(({ command }) => command in move.commands)
+}
+
+function withoutFault({ fault: _, ...step }: Step): Step {
+  return step
 }
 
 /** Follows the advice of `status` until it finds nothing that the administrators have not chosen. */

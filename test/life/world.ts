@@ -2,6 +2,7 @@ import { mkdirSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 
 import type { Inventory, SignerOptions } from '#inventory/define.ts'
+import type { DependentUnit } from '../integration/support/dependent-units.ts'
 import { otherAddress, setAddresses } from '../lab/addresses.ts'
 import { createDisk, syncDisk } from '../lab/disks.ts'
 import { disksOf } from '../lab/host-disks.ts'
@@ -30,13 +31,16 @@ export interface World {
   clients: Clients
   /** The renamed data directories of each host. */
   archived: Map<NodeName, string[]>
+  /** The units on each host that depend on etcd's. */
+  clientUnits: Map<NodeName, DependentUnit[]>
 }
 
 /** Resets the hosts. An odd seed begins with a signer, an even one with the own CA. */
 export async function newWorld(seed: number, folder: string, mirror: string): Promise<World> {
   const archived: World['archived'] = new Map()
+  const clientUnits: World['clientUnits'] = new Map()
   await labReset([clientsHost])
-  await reinstall({ archived }, memberHosts)
+  await reinstall({ archived, clientUnits }, memberHosts)
   const disk = await createDisk(controllerDisk)
   mkdirSync(join(folder, '.ssh'))
   symlinkSync(stateFiles.knownHosts, join(folder, '.ssh/known_hosts'))
@@ -56,15 +60,18 @@ export async function newWorld(seed: number, folder: string, mirror: string): Pr
     return controller
   }
   const controllers = { ana: controllerOf('ana'), ben: controllerOf('ben'), nightly: controllerOf('nightly') }
-  return { folder, model, controllers, earlier: [], clients: new Clients(model), archived }
+  return { folder, model, controllers, earlier: [], clients: new Clients(model), archived, clientUnits }
 }
 
 /** Replaces hosts by empty ones, each with two addresses between which its member can move. */
-export async function reinstall({ archived }: Pick<World, 'archived'>, hosts: NodeName[]): Promise<void> {
+export async function reinstall(
+  { archived, clientUnits }: Pick<World, 'archived' | 'clientUnits'>,
+  hosts: NodeName[],
+): Promise<void> {
   await labReset(hosts, { onDisks: true })
   await Promise.all(hosts.map((host) => setAddresses(host, [labHost(host).address, otherAddress(host)])))
   await Promise.all(hosts.flatMap(disksOf).map(syncDisk))
-  for (const host of hosts) archived.delete(host)
+  for (const host of hosts) for (const map of [archived, clientUnits]) map.delete(host)
 }
 
 /** Its certificates last for a quarter of an hour. Those of the own CA cannot last less than a day. */

@@ -36,6 +36,8 @@ Documentation=https://etcd.io/docs/
 Wants=network-online.target
 After=network-online.target time-sync.target
 RequiresMountsFor=${[paths.data, ...(paths.wal === undefined ? [] : [paths.wal])].join(' ')}
+# Nothing else may start a member that a command of etcd-deploy has stopped, until that command ends.
+ConditionPathExists=!${layout.lockDir}/stopped-by-a-run
 
 [Service]
 Type=notify

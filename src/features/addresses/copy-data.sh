@@ -1,7 +1,8 @@
 # Stops the member and copies its data. Arguments: service, name of the copy, data directory, WAL directory or empty.
 
 unit=$1.service name=$2 data=$3 wal=$4
-systemctl stop "$unit"
+. ../../steps/scripts/stop-unit.sh
+stop_unit
 systemctl reset-failed "$unit" 2>/dev/null || :
 copy() {
   [ -d "$1/member" ] && [ ! -e "$1/$name" ] || return 0

@@ -13,7 +13,7 @@ import { acceptedPassword, lacksLogin } from '#observe/login.ts'
 import { isHealthy, isLeader } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { makeThrowawayRoot } from '#pki/throwaway-root.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
@@ -123,7 +123,7 @@ async function resume(session: Session, observed: ObservedState, sha256: string)
 async function reset(session: Session, options: ChangeOptions, secret: Secret, before: ObservedState): Promise<Node> {
   const { cluster, ask } = session
   const node = memberToRestart(session, before)
-  refuse(session, checkDeletedData(cluster, before, new Set([node.name])))
+  refuse(session, checkLostFiles(cluster, before, new Set([node.name])))
   // If members sign their login tokens (JWT), a new password outdates the tokens of all clients.
   if (tokenKinds(before).signed.length > 0) {
     warnOfKeptTokens(session)

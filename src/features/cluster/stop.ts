@@ -13,7 +13,7 @@ import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { withAllPartitions } from '#observe/partitions.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { linkAdvice } from '#preflight/link-advice.ts'
 import { memberText, unlistedAdvice, unlistedMembers, type UnlistedMember } from '#preflight/members/unlisted.ts'
 import { checkRejoin } from '#preflight/quorum/rejoin.ts'
@@ -24,6 +24,7 @@ import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
 import { hostsProvider, otherOperation, unreachableHosts, type HostsProvider } from '#session/stages/hosts-provider.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { arithmeticOfAll, arithmeticWithout, runs } from '#steps/stop.ts'
 
 /**
@@ -38,6 +39,7 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     // Members that etcd has and the inventory lacks. This command cannot stop them.
     const unlisted = unlistedMembers(cluster, observed)
     const stopsAllMembers = targets.size === cluster.nodes.length && unlisted.length === 0
+    warnOfDependents(session, [...targets], observed)
     if (options.allowDowntime !== true) {
       // Test which members reach each other, as only those can form a quorum.
       const withLinks = await withPeerPorts(session, observed)
@@ -183,7 +185,7 @@ export function stopProvider(
         // With a wrong address, SSH may reach the host of another member.
         ...targetProblems(cluster, observed, targets),
         ...vacant.map((host) => vacantHostProblem(cluster, host, stopOthers(host.node.name))),
-        ...checkDeletedData(cluster, observed, targets),
+        ...checkLostFiles(cluster, observed, targets),
       ]
     },
     /** Lets `--allow-downtime` override every refusal of the quorum check. */

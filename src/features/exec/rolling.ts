@@ -12,6 +12,7 @@ import { beginOperation } from '#session/operation/record.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan } from '#session/operation/run.ts'
 import { withSession, type Reconnect, type Session } from '#session/session.ts'
 import { warnOfUnfinished } from '#session/stages/run-stages.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { LockedHosts } from './locked-hosts.ts'
 import { confirmOtherEtcds, etcdCountProbe } from './other-etcds.ts'
 import { awaitHost } from './reboot.ts'
@@ -79,6 +80,7 @@ function decide(
     record,
     check: async () => (resumedRecord === undefined || cancels ? [] : checkSameJob(resumedRecord, requestedJob)),
     ask: async () => {
+      warnOfDependents(session, recordedJob(record).on ?? [...observed.hosts.keys()], observed)
       // A reboot also stops the members of other clusters on the same hosts, so ask before the run begins.
       if (resumedRecord === undefined && recordedJob(record).reboot !== 'never')
         await confirmOtherEtcds(session, observed)

@@ -1,5 +1,5 @@
 import { dueForRenewal } from '#features/certificates/api.ts'
-import { canDefragment, checkDefrag, mostlyUnused } from '#features/space/api.ts'
+import { canDefragment, checkDefrag, defragStopsUnits, mostlyUnused } from '#features/space/api.ts'
 import type { CurrentStatus } from '#features/status/api.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { PkiStore } from '#pki/store.ts'
@@ -23,7 +23,9 @@ export function dueWork(cluster: Cluster, store: PkiStore, { status, observed }:
     renew: dueForRenewal(cluster, store, observed),
     deliver: outdated.map(deliveryName),
     defragment: mayDefragment
-      ? mostlyUnused(observed).filter((name) => checkDefrag(cluster, name, observed).length === 0)
+      ? mostlyUnused(observed).filter(
+          (name) => checkDefrag(cluster, name, observed).length === 0 && !defragStopsUnits(observed).includes(name),
+        )
       : [],
   }
 }

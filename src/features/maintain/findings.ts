@@ -1,6 +1,6 @@
 import { warningOf } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
-import { checkDefrag, mostlyUnused } from '#features/space/api.ts'
+import { checkDefrag, defragStopsUnits, mostlyUnused } from '#features/space/api.ts'
 import { exitCodeFor, problemLines, type ClusterStatus, type CurrentStatus } from '#features/status/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
@@ -118,11 +118,13 @@ function notApplied({ cluster, local }: MaintenanceFacts): MaintainFinding[] {
 function notDefragmented({ observed, left: skippedWork }: MaintenanceFacts): MaintainFinding[] {
   const names = mostlyUnused(observed).filter((name) => skippedWork?.defragment.includes(name) !== true)
   if (names.length === 0) return []
+  const reason = names.every((name) => defragStopsUnits(observed).includes(name))
+    ? 'maintain does not defragment a member whose stop takes other units down (BindsTo=)'
+    : 'maintain defragments only a healthy cluster without an unfinished operation that can spare a member'
   return [
     {
       host: names.join(', '),
-      message:
-        'most of the database is free space; maintain defragments only a healthy cluster without an unfinished operation that can spare a member',
+      message: `most of the database is free space; ${reason}`,
       next: [`to return it to the disk: ${suggest`space --reclaim`}`],
     },
   ]

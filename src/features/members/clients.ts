@@ -11,6 +11,7 @@ import type { Disruption } from '#session/clients/disruption.ts'
 import { closeAll } from '#session/connect.ts'
 import type { BeforeRun } from '#session/operation/run.ts'
 import type { Session } from '#session/session.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { withNodes } from './suspended.ts'
 
 interface Leaving {
@@ -25,11 +26,12 @@ interface Leaving {
  */
 export async function confirmLeaving(
   session: Session,
-  { name, id, oldHost }: Leaving,
+  { name, id, oldHost, isReplaced = false }: Leaving & { isReplaced?: boolean },
   { observed, resumedRecord }: Pick<BeforeRun, 'observed' | 'resumedRecord'>,
 ): Promise<void> {
   // The first run has already asked.
   if (resumedRecord !== undefined) return
+  warnOfDependents(session, [name], observed, isReplaced ? 'stop' : 'removal')
   if (isHealthy(reached(observed, name))) return confirmDisruption(session, disruptionOf(name, name))
   const member = memberList(observed)?.find((each) => each.id === id)
   if (member === undefined || !(await servesUnobserved(session, member, observed))) return

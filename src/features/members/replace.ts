@@ -204,7 +204,7 @@ async function planReplacement(
       await announceZones(session, after, resumedRecord === undefined ? before : undefined)
       await confirmLeaving(
         { ...session, cluster: withNewAddresses(session.cluster, moves) },
-        { name, id, oldHost },
+        { name, id, oldHost, isReplaced: oldHost === undefined },
         beforeRun,
       )
       if (hasDifferentData)

@@ -25,3 +25,4 @@ while job_is_pending && read_seconds && [ "$seconds" -lt "$worth_until" ]; do
 done
 await_member "$deadline" "$old_pid" || report_and_roll_back
 forget_previous
+start_dependents

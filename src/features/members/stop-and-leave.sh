@@ -4,18 +4,19 @@
 
 member=$1 transferee=$2 others=$3; shift 3
 . ../../observe/use-member.sh
+. ../../steps/scripts/stop-unit.sh
 . ./request-removal.sh
 
 # An interrupted run kills all processes that have the lock open. This one closes it, and so outlives them.
 start_unless_removed() {
   exec 9<&- >/dev/null 2>&1
   trap '' HUP
-  read -r _ || systemctl --no-block start "$unit"
+  read -r _ || queue_start
 }
 (
   set -f
   for url in $others; do point_to "$url"; can_read --consistency=l || exit 0; done
   . ../../steps/scripts/hand-over.sh
   point_to "$url"
-  { systemctl stop "$unit" >&2 && request_removal 2 && echo removed; } | start_unless_removed
+  { stop_unit >&2 && request_removal 2 && echo removed; } | start_unless_removed
 ) || :

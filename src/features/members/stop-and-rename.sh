@@ -1,9 +1,10 @@
 # Arguments: data directory, WAL directory or empty, service, marker of a member that was ready, directory of previous files.
 
-service=$3.service was_ready=$4 previous=$5
+unit=$3.service was_ready=$4 previous=$5
+. ../../steps/scripts/stop-unit.sh
 # This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
-answer=$(systemctl stop "$service" 2>&1) || [ "$(systemctl show "$service" -p MainPID)" = MainPID=0 ] || { echo "$answer" >&2; exit 1; }
-systemctl reset-failed "$service" 2>/dev/null || :
+answer=$(stop_unit 2>&1) || [ "$(systemctl show "$unit" -p MainPID)" = MainPID=0 ] || { echo "$answer" >&2; exit 1; }
+systemctl reset-failed "$unit" 2>/dev/null || :
 (
 . ../../steps/rename-data.sh
 )

@@ -1,6 +1,7 @@
 import { safeDefragSince } from '#etcd/releases/changes.ts'
 import { isSince } from '#etcd/releases/flags.ts'
-import { defragPays, hasMuchFree, type MemberDatabase } from './databases.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { databasesOf, defragPays, hasMuchFree, type MemberDatabase } from './databases.ts'
 
 export interface Defrag {
   name: string
@@ -11,12 +12,12 @@ export interface Defrag {
 /**
  * Chooses the next defragmentation after those that this run has `done`. Clients fail over from a stopped member at
  * once, but wait for one that defragments while it serves (etcd-io/etcd#16278). So a member keeps serving only if the
- * quorum needs its vote, or if stopping has proved useless.
+ * quorum needs its vote, if its stop would take other units down (`bound`), or if stopping has proved useless.
  */
 export function nextDefrag(
   databases: readonly MemberDatabase[],
   done: readonly Defrag[],
-  { canSpareVoter }: { canSpareVoter: boolean },
+  { canSpareVoter, bound = [] }: { canSpareVoter: boolean; bound?: readonly string[] },
 ): (Defrag & MemberDatabase) | undefined {
   const fragmentedAgain = stillFragmented(databases, done)
   const database = databases.find((each) => {
@@ -26,7 +27,11 @@ export function nextDefrag(
     return memberDefrags.length === 1 && memberDefrags[0]?.way === 'stopped' && fragmentedAgain.includes(each)
   })
   if (database === undefined) return undefined
-  const keepsServing = !canSpareVoter || fragmentedAgain.length > 0 || done.some(({ way }) => way === 'serving')
+  const keepsServing =
+    !canSpareVoter ||
+    bound.includes(database.name) ||
+    fragmentedAgain.length > 0 ||
+    done.some(({ way }) => way === 'serving')
   return { ...database, way: keepsServing && isSafeWhileServing(database.version) ? 'serving' : 'stopped' }
 }
 
@@ -41,4 +46,19 @@ export function stillFragmented(databases: readonly MemberDatabase[], done: read
 /** Whether this release can defragment a serving member. Earlier ones can damage their data that way. */
 export function isSafeWhileServing(version: string): boolean {
   return isSince(safeDefragSince, version)
+}
+
+/** The members whose stop would take other units down, or might. */
+export function withBoundUnits(observed: ObservedState): string[] {
+  return reachedHosts(observed).flatMap(([name, { dependents }]) =>
+    dependents !== undefined && (dependents.bound.length > 0 || dependents.isIncomplete) ? name : [],
+  )
+}
+
+/** The members that can be defragmented only in a stop that takes other units down. That needs a person's command. */
+export function defragStopsUnits(observed: ObservedState): string[] {
+  const bound = withBoundUnits(observed)
+  return databasesOf(observed).flatMap(({ name, version }) =>
+    bound.includes(name) && !isSafeWhileServing(version) ? name : [],
+  )
 }

@@ -14,6 +14,7 @@ import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import type { ChangeRun } from '#session/stages/cluster-change.ts'
 import { presentFiles } from '#session/stages/scope.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import { catchUpName } from '#steps/catch-up.ts'
 import { bytesText } from '#ui/units.ts'
@@ -27,7 +28,7 @@ import {
   whyNotSmaller,
   type MemberDatabase,
 } from './databases.ts'
-import { stillFragmented } from './defrag-plan.ts'
+import { defragStopsUnits, stillFragmented } from './defrag-plan.ts'
 import { raiseQuota, raiseQuotaOfStopped } from './raise-quota.ts'
 import { checkRoomForDefrag } from './room.ts'
 import { onRunning, onStopped, type Reclaiming } from './run.ts'
@@ -112,6 +113,11 @@ async function checkBeforeCompaction({ session, options, before }: Reclaiming, c
     compacts
       ? await checkRoomForDefrag(session, before)
       : names.flatMap((name) => checkDefrag(session.cluster, name, before)),
+  )
+  warnOfDependents(
+    session,
+    names.filter((name) => defragStopsUnits(before).includes(name)),
+    before,
   )
   await confirmQuorumImpact(session, options, { names, why: 'to defragment it' }, before)
 }

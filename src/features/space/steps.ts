@@ -16,13 +16,14 @@ import { linkedVoters } from '#observe/network/failed-links.ts'
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { catchUp, catchUpName } from '#steps/catch-up.ts'
+import { startDependents, withDependents } from '#steps/dependents.ts'
 import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
 import { start } from '#steps/start.ts'
 import { withGrowth } from '#steps/with-growth.ts'
 import { bytesText } from '#ui/units.ts'
 import { busyProbe, waitsForBusy } from './busy.ts'
 import { healthyDatabases, isFull, isOutOfSpace, type MemberDatabase } from './databases.ts'
-import { nextDefrag, type Defrag } from './defrag-plan.ts'
+import { nextDefrag, withBoundUnits, type Defrag } from './defrag-plan.ts'
 
 /**
  * The changes that this run has finished. The engine calls a step's `next` until it returns no more changes, and a step
@@ -34,7 +35,10 @@ export type Finished = readonly Pick<EtcdChange, 'host' | 'what'>[]
 /** Waits for members that are starting, as after an interrupted run. A member that the user has stopped stays so. */
 export const awaitStarting: EtcdStep = {
   ...start,
-  next: (desired, observed) => start.next(desired, observed).filter(({ waits }) => waits === true),
+  next: (desired, observed) => [
+    ...start.next(desired, observed).filter(({ waits }) => waits === true),
+    ...startDependents.next(desired, observed),
+  ],
 }
 
 /** Compacts the history up to `revision`, with one change for each healthy member. */
@@ -73,7 +77,7 @@ export function defragment(cluster: Cluster, finished: Finished, among?: readonl
     next: (_, observed) => {
       const canSpareVoter = failuresSurvived(linkedVoters(cluster, observed)) > 0
       const databases = healthyDatabases(observed).filter(({ name }) => among?.includes(name) !== false)
-      const defrag = nextDefrag(databases, defragsIn(finished), { canSpareVoter })
+      const defrag = nextDefrag(databases, defragsIn(finished), { canSpareVoter, bound: withBoundUnits(observed) })
       const node = cluster.nodes.find(({ name }) => name === defrag?.name)
       if (defrag === undefined || node === undefined) return []
       const waits = waitsForBusy(cluster, observed)
@@ -135,10 +139,11 @@ function defragChange(
   // A leader first hands its leadership to another member. An empty argument means that there is nothing to hand over.
   const transferee = hostState !== undefined && isLeader(hostState) ? (successorsOf(cluster, observed, name) ?? '') : ''
   const offlineArgs = way === 'stopped' ? [defragTool(cluster, version), paths.data, service.user, service.group] : []
+  const sizes = `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`
   return {
     ...longChange(node, observed),
     what: defragNames[way],
-    why: `${bytesText(sizeBytes)}${inUseBytes === undefined ? '' : `, of which ${bytesText(inUseBytes)} are in use`}`,
+    why: way === 'stopped' ? withDependents(sizes, 'stop', hostState) : sizes,
     takesDown: name,
     script: withGrowth(
       { text: scripts[way], args: [transferee, ...offlineArgs, ...memberArguments(cluster, node)] },

@@ -10,6 +10,7 @@ import type { ObservedState } from '#observe/state.ts'
 import type { Session } from '#session/session.ts'
 import { presentFiles } from '#session/stages/scope.ts'
 import { databasesOf } from './databases.ts'
+import { defragStopsUnits } from './defrag-plan.ts'
 import { onRunning } from './run.ts'
 import { observeSettled } from './settle.ts'
 import { awaitStarting, defragment, defragsIn, type Finished } from './steps.ts'
@@ -39,10 +40,12 @@ export async function defragmentUnused(fullSession: Session, names: readonly Nod
     if (event.type === 'change-end' && event.outcome === 'done') finished.push(event)
     fullSession.emit(event)
   }
-  const defragStep = defragment(cluster, finished, names)
   const step: EtcdStep = {
-    ...defragStep,
-    next: (desired, observed) => (canDefragment(cluster, observed) ? defragStep.next(desired, observed) : []),
+    ...defragment(cluster, finished),
+    next: (desired, observed) => {
+      const harmless = names.filter((name) => !defragStopsUnits(observed).includes(name))
+      return canDefragment(cluster, observed) ? defragment(cluster, finished, harmless).next(desired, observed) : []
+    },
   }
   const before = await observeSettled(fullSession)
   // Restart members with the files that they have, and lock the hosts at once, as there is certainly work to do.

@@ -22,7 +22,7 @@ import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#ob
 import type { FormerMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { checkRevoked } from '#preflight/certificates/validity.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { lostQuorumProblems } from '#preflight/lost-host.ts'
 import {
   FormerMemberWarning,
@@ -138,7 +138,7 @@ export async function readStatus(
   ]
     .filter(({ warning, error }) => warning === true && !(error instanceof FormerMemberWarning))
     .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))
-    .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkDeletedData(cluster, observed))
+    .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkLostFiles(cluster, observed))
   const aboutFormerMembers = formerMembers.flatMap((member) =>
     formerMemberWarnings(cluster, member, formerMemberStates?.get(member), asked),
   )
@@ -183,7 +183,7 @@ function statusWarning({ error, isNote }: Problem): StatusWarning {
  * comes first.
  */
 function namesDeletedData(drift: ObservedDrift): boolean {
-  return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted')
+  return drift.kind === 'seen' && drift.refused.some(({ code }) => code === 'data-deleted' || code === 'data-replaced')
 }
 
 /** Warns if an error prevented the drift check. That needs attention, like a check that has failed. */

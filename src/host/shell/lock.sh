@@ -38,8 +38,9 @@ ed_resume() { # processes
   done
 }
 
-# Removes the temporary files and directories of scripts that were ended during an installation.
+# Removes the temporary files and directories of scripts that were ended during an installation, and lets the member start again.
 ed_clear() { # folder
+  [ ! -e "$1/stopped-by-a-run" ] || rm -f -- "$1/stopped-by-a-run"
   for ed_note in "$1"/temps.*; do
     [ -f "$ed_note" ] || continue
     while IFS= read -r ed_file; do

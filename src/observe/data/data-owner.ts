@@ -1,6 +1,7 @@
 import { layoutOf } from '#deployed/layout.ts'
 import type { HostCluster } from '#inventory/model.ts'
 import { ownershipOf } from '../foreign/ownership.ts'
+import { renumberings } from '../renumbered.ts'
 import type { ReachedHost } from '../state.ts'
 import { databaseFile } from './stored-database.ts'
 
@@ -8,8 +9,8 @@ export interface DataOwner {
   user: string
   group: string
   /**
-   * The member is running, or its unit names this account. The data then has the owner that the member was set up
-   * with, so the mismatch comes from an edit of the account in the inventory, and the data needs no repair.
+   * The member was set up with this account, and runs or has it in its unit. So the mismatch comes from an edit of the
+   * account in the inventory, and the data needs no repair.
    */
   isInUse: boolean
 }
@@ -21,7 +22,8 @@ export interface DataOwner {
 export function otherDataOwner(cluster: HostCluster, hostState: ReachedHost): DataOwner | undefined {
   const { service, paths } = cluster
   const data = hostState.files.get(`${paths.data}/member`)
-  if (data === undefined) return undefined
+  // A member that runs with IDs which its account no longer has needs its files as they are.
+  if (data === undefined || renumberings(hostState).length > 0) return undefined
   if (data.owner === service.user && data.group === service.group) return otherDatabaseOwner(cluster, hostState)
   const unit =
     ownershipOf(cluster, hostState, 'unit').kind === 'ours'
@@ -29,7 +31,12 @@ export function otherDataOwner(cluster: HostCluster, hostState: ReachedHost): Da
       : ''
   const [user, group] = ['User', 'Group'].map((key) => new RegExp(`^${key}=(.+)$`, 'm').exec(unit)?.[1])
   const isOfUnit = data.owner === user && data.group === group
-  return { user: data.owner, group: data.group, isInUse: hostState.process !== undefined || isOfUnit }
+  const isAccountEdited = user !== service.user || group !== service.group
+  return {
+    user: data.owner,
+    group: data.group,
+    isInUse: isAccountEdited && (hostState.process !== undefined || isOfUnit),
+  }
 }
 
 /** `etcdutl defrag` replaces the file, so it then belongs to root, and the member cannot start. */

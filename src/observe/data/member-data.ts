@@ -38,14 +38,20 @@ export function hasMemberData(cluster: HostCluster, host: ReachedHost): boolean 
  */
 export function runsOnDeletedData(cluster: HostCluster, hostState: ReachedHost): boolean {
   if (hostState.process === undefined) return false
-  const { dataIsDeleted, environment } = hostState.process
-  if (dataIsDeleted === true) return true
-  if (belongsToOtherTool(hostState)) return false
-  const data = environment['ETCD_DATA_DIR']
-  const log = environment['ETCD_WAL_DIR']
+  if (hostState.process.dataIsDeleted === true) return true
   // A healthy member that was started with our directories must have had its files there, so missing ones were deleted.
-  const hasOurPaths = data === cluster.paths.data && log === walDirOf(cluster)
-  return hasOurPaths && isHealthy(hostState) && !hasCompleteData(cluster, hostState)
+  return runsWithOurPaths(cluster, hostState) && isHealthy(hostState) && !hasCompleteData(cluster, hostState)
+}
+
+/** Whether other files are at the paths of those that the member has open, for example a copy that was mounted there. */
+export function runsOnReplacedData(cluster: HostCluster, hostState: ReachedHost): boolean {
+  const { lostFiles = [] } = hostState.process?.nextStart ?? {}
+  return lostFiles.length > 0 && runsWithOurPaths(cluster, hostState) && !runsOnDeletedData(cluster, hostState)
+}
+
+function runsWithOurPaths(cluster: HostCluster, hostState: ReachedHost): boolean {
+  const { ETCD_DATA_DIR: data, ETCD_WAL_DIR: log } = hostState.process?.environment ?? {}
+  return !belongsToOtherTool(hostState) && data === cluster.paths.data && log === walDirOf(cluster)
 }
 
 /** The nodes whose hosts answer and have the database of a member. */

@@ -5,10 +5,14 @@ export function restrictionOf(
   written: string,
   hostState: Pick<ReachedHost, 'mounts' | 'restricted' | 'links'>,
 ): 'ro' | 'noexec' | undefined {
+  return hostState.restricted?.get(mountOf(written, hostState))
+}
+
+/** The mount point of the file system that has this path. */
+export function mountOf(written: string, hostState: Pick<ReachedHost, 'mounts' | 'links'>): string {
   const path = realPath(written, hostState)
   const below = hostState.mounts.filter((mount) => mount === '/' || path === mount || path.startsWith(`${mount}/`))
-  const mount = below.reduce((longest, each) => (each.length >= longest.length ? each : longest), '')
-  return hostState.restricted?.get(mount)
+  return below.reduce((longest, each) => (each.length >= longest.length ? each : longest), '')
 }
 
 /** Follows the links that distributions have in place of standard directories, and those above the data. */

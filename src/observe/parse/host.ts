@@ -16,6 +16,7 @@ import { failedQueries, probeFailure } from './failed-queries.ts'
 import { readEntries, readFiles, readMounts, readSpace, parseBootstrapMarker } from './files.ts'
 import { parseHostRecord } from './host-record.ts'
 import { isRouteSource, readAddress, readListening, readOthers, readPeerPorts, readPeers } from './network.ts'
+import { readDependents } from './next-start.ts'
 import { readAdded, readMainPid, readProcess, readUnit, readUnloaded } from './service.ts'
 
 /**
@@ -56,7 +57,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
   // The drop-ins and variables that others have added to the service.
   const added = readAdded(lines)
   const unloadedUnits = readUnloaded(lines('required-units'))
-  const process = sections.has('process') ? readProcess(lines('process'), lines('environment')) : undefined
+  const process = sections.has('process') ? readProcess(lines) : undefined
   // The beginning of the write-ahead log in base64, or `none` if the log has no files.
   const walStart = lines('log')[0] ?? ''
   const hostClockMs = Number(/^\d{1,12}(\.\d+)?$/.exec(lines('clock')[0] ?? '')?.[0] ?? Number.NaN) * 1000
@@ -84,6 +85,7 @@ export function readHost(cluster: Cluster, reading: HostReading, more: readonly 
     },
     unit,
     added,
+    dependents: readDependents(lines),
     ...(unloadedUnits.size > 0 && { unloadedUnits }),
     packages: lines('packages').map((line) => {
       const end = line.indexOf(' ')

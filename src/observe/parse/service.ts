@@ -1,6 +1,7 @@
 import { variablesOf } from '#deployed/service/unit-lines.ts'
 import { isForEtcd } from '../foreign/service-environment.ts'
 import type { AddedToService, ObservedProcess, ObservedText, ObservedUnit, UnloadedState } from '../state.ts'
+import { readNextStart } from './next-start.ts'
 
 /** Parses the output of `systemctl show` for the member's service. */
 export function readUnit(lines: string[]): ObservedUnit {
@@ -39,14 +40,17 @@ const ticksPerSecond = 100
  * Parses the `KEY=VALUE` lines that the host's script prints from /proc about the member's process. `startedAt` is in
  * ticks since the boot, and `deleted` says whether a data file that it has open was deleted.
  */
-export function readProcess(lines: string[], environment: string[]): ObservedProcess {
-  const values = pairs(lines)
+export function readProcess(lines: (section: string) => string[]): ObservedProcess {
+  const values = pairs(lines('process'))
+  const nextStart = readNextStart(lines('next-start'))
+  const isDeleted = values['deleted'] === 'yes' || nextStart.lostFiles.some((name) => name.endsWith(' (deleted)'))
   const startedS = Number(values['startedAt']) / ticksPerSecond
   return {
     executable: values['exe'] ?? '',
     upS: Number(values['uptime']) - startedS,
-    environment: pairs(environment),
-    ...(values['deleted'] === 'yes' ? { dataIsDeleted: true as const } : {}),
+    environment: pairs(lines('environment')),
+    nextStart,
+    ...(isDeleted ? { dataIsDeleted: true as const } : {}),
   }
 }
 

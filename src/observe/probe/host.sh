@@ -67,12 +67,12 @@ if command -v ip >/dev/null; then
   { ip route show; exec ip -6 route show; } 2>/dev/null | sed -n 's/.* dev \([^ ]*\).* src \([^ ]*\).*/\2 \1/p'
 fi
 section accounts
-getent passwd "$user" >/dev/null && echo user || :
+account=$(getent passwd "$user") && echo user || :
 groups=$nl$(getent group "$group" "$admin") || :
 case $groups in *"$nl$group:"*) echo group ;; esac
 case $groups in *"$nl$admin:"*) echo admin-group ;; esac
 section unit
-ask_systemd "$service.service" -p LoadState,ActiveState,SubState,Result,MainPID,NRestarts,UnitFileState,FragmentPath,NeedDaemonReload,DropInPaths,EnvironmentFiles
+ask_systemd "$service.service" -p LoadState,ActiveState,SubState,Result,MainPID,NRestarts,UnitFileState,FragmentPath,NeedDaemonReload,DropInPaths,EnvironmentFiles,User,Group,SupplementaryGroups,RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo
 unit=$shown
 echo "$unit"
 pid=${unit#*"$nl"MainPID=}; pid=${pid%%"$nl"*}
@@ -85,9 +85,6 @@ if [ "$pid" -gt 0 ] && [ -r "/proc/$pid/environ" ]; then
   if grep -q '/snap/db (deleted)$' "/proc/$pid/maps" 2>/dev/null; then
     grep -q '/snap/db$' "/proc/$pid/maps" || echo deleted=yes
   fi
-  # It also keeps each file of its log open while it needs it, and an old one for an instant while it deletes that itself.
-  has_deleted_log() { case $(readlink "/proc/$pid/fd/"* 2>/dev/null) in *'.wal (deleted)'*) ;; *) false ;; esac; }
-  if has_deleted_log && sleep 0.2 && has_deleted_log; then echo deleted=yes; fi
   { read -r stat <"/proc/$pid/stat"; } 2>/dev/null || stat=''
   # shellcheck disable=SC2086 # Numbers and a letter
   set -- ${stat##*) }
@@ -101,6 +98,7 @@ if [ "$pid" -gt 0 ] && [ -r "/proc/$pid/environ" ]; then
   tr '\0' '\n' <"/proc/$pid/environ" | sed -n '
     /^ETCD_/{p;d;}; /^DEPLOYED_/p; /^GOMAXPROCS=/p; /^UNIT_CHECKSUM=/p
     s/^\([A-Za-z]*_[Pp][Rr][Oo][Xx][Yy]\)=..*/\1=set/p' || :
+  . ./next-start.sh
 else
   # Another etcd may use our ports or data, under a unit with another name.
   section others
@@ -149,6 +147,7 @@ for file in "${wal:-$data}"/member/*.wal "$data"/member/wal/*.wal; do
 done
 [ "$log" ] || echo none
 . ./added-settings.sh
+. ./dependents.sh
 section required-units
 for name in $required; do printf '%s %s\n' "$name" "$(systemctl show -p LoadState -- "$name")"; done
 section stat

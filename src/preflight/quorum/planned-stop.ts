@@ -15,4 +15,6 @@ export interface PlannedStop {
   host: NodeName
   /** For the refusal: the change and its reason. */
   tried: string
+  /** The files and directories that the change puts right before the member starts again. */
+  repairs?: readonly string[]
 }

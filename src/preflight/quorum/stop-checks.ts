@@ -2,6 +2,7 @@ import type { Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { checkNoCorruption } from './corruption.ts'
+import { checkNextStart } from './next-start.ts'
 import type { PlannedStop, StopKind } from './planned-stop.ts'
 import { checkRejoin } from './rejoin.ts'
 import { checkDowntime, checkLinksOfOthers, checkOthersHealthy } from './votes.ts'
@@ -34,6 +35,7 @@ export interface StopCheck {
 export const stopChecks: StopCheck[] = [
   // Replacing a member is the repair for this alarm.
   { check: checkNoCorruption, consentOverrides: false, except: ['removal'] },
+  { check: checkNextStart, consentOverrides: false, except: ['removal'] },
   // A removed member does not join again. `stop` asks about this for all its members at once, before the other checks.
   {
     check: (cluster, { member }, observed) => checkRejoin(cluster, member, observed),

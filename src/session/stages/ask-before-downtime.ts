@@ -41,9 +41,11 @@ export function askingBeforeDowntime(
     if (linkProblem !== undefined) throw linkProblem.error
     if (!mayBeRefused(desired.cluster, selectedNodes, observed)) return desired
     // A prediction does not know the links of the members that it has restarted, so check the observed state too.
-    const refusals = predictStops(stages, selectedNodes, { desired, observed }).flatMap(
-      ({ stop, predicted }) => guard(stop, desired, predicted) ?? guard(stop, desired, observed) ?? [],
-    )
+    // The steps before a restart may repair any file, which a prediction does not show.
+    const refusals = predictStops(stages, selectedNodes, { desired, observed }).flatMap(({ stop, predicted }) => {
+      const repairing = { ...stop, repairs: ['/'] }
+      return guard(repairing, desired, predicted) ?? guard(repairing, desired, observed) ?? []
+    })
     // `allowedBy` is the flag that overrides a refusal. Report one without such a flag first, as consent would not
     // help.
     const refusal = refusals.find(({ allowedBy }) => allowedBy === undefined) ?? refusals[0]

@@ -20,7 +20,7 @@ by_certificate() {
 
 : >"$folder.stopped"
 state 'stopping the member'
-systemctl stop "$unit"
+stop_unit
 (
   for name in $(env | sed -n 's/^\(ETCD_[A-Z0-9_]*\)=.*/\1/p'); do unset "$name"; done
   set -f; IFS=$nl
@@ -46,6 +46,7 @@ restarts_before=0
 begin_job start
 await_member "$deadline" '' || { report; exit 1; }
 rm -f -- "$folder.stopped"
+start_dependents
 if [ -z "$failure" ]; then
   answer=$(sed -n 1p "$password" | "$LOGIN_ETCDCTL" --user=root --dial-timeout=20s --command-timeout=20s get etcd-deploy/any 2>&1) ||
     failure=${answer##*"$nl"}

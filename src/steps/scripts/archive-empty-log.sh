@@ -19,7 +19,9 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do
 done
 if [ "$first" ] && lacks_members "$first"; then
   # This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
-  answer=$(systemctl stop "$3.service" 2>&1) || case $(systemctl show "$3.service" -p MainPID) in MainPID=[1-9]*) echo "$answer" >&2; exit 1 ;; esac
+  unit=$3.service
+  . ./stop-unit.sh
+  answer=$(stop_unit 2>&1) || case $(systemctl show "$unit" -p MainPID) in MainPID=[1-9]*) echo "$answer" >&2; exit 1 ;; esac
   # Check again, because the member could write until it stopped.
   if lacks_members "$first"; then (
   . ../rename-data.sh

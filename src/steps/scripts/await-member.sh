@@ -17,6 +17,7 @@ await_member() { # deadline in seconds, the process that must end first (or empt
         [ "$starts" -lt 30 ] || return 1
         starts=$((starts + 1)) now='restarting again, as it does not answer over http'
         old_pid=$pid restarts_before=0
+        [ "${dependents:-}" ] || record_dependents
         begin_job restart
         read_seconds; until=$((seconds + $1))
       else now='running, not healthy yet'; fi ;;

@@ -22,11 +22,12 @@ ExecStart=$systemctl daemon-reload
 ExecStart=-$systemctl reset-failed $unit
 ExecStart=$(command -v timeout) $((2 * deadline + (needed - 131072) / 2000)) $systemctl start $unit
 ExecStart=-$etcdctl --command-timeout=24h compaction --physical 1
-ExecStopPost=-$systemctl stop $unit
+ExecStopPost=-$systemctl stop $unit $alone
 ExecStopPost=/bin/sh -c 'rm -f $added.env $added.conf /run/systemd/system/$defrag; rmdir --ignore-fail-on-non-empty ${added%/*}'
 ExecStopPost=$systemctl daemon-reload
 UNIT
 state 'catching up'
+allow_start
 run_unit
 [ -z "$failed" ] || { echo 'the member did not catch up' >&2; fail_with_journal "$unit"; }
 

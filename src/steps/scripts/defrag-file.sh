@@ -11,9 +11,13 @@ write_unit() { # lines of the section Unit; those of the section Service come fr
 # `Before` delays every start of the member until the end: etcd must not open a file that is about to be replaced.
 write_defrag_unit() { # the job for the member afterwards: start or stop
   ed_choose_sync
+  record_dependents
+  afterwards="stop $unit $alone"
+  # For systemd, a backslash in a command line begins an escape.
+  [ "$1" = stop ] || afterwards="start -- $unit $(dependents_to_start | sed 's/\\/&&/g' | tr '\n' ' ')"
   write_unit "Before=$unit" <<UNIT
-ExecStart=$systemctl stop $unit
-ExecStart=$systemctl --no-block $1 $unit
+ExecStart=$systemctl stop $unit $alone
+ExecStart=$systemctl --no-block $afterwards
 ExecStart=/bin/sh -c 'rm -f $data_dir/member/snap/db.tmp*'
 ExecStart=$runuser -u $user -g $group -- $tool defrag --data-dir $data_dir
 ExecStopPost=/bin/sh -c 'rm -f $data_dir/member/snap/db.tmp* /run/systemd/system/$defrag; sync ${ed_sync_data:+-d }$data_dir/member/snap'

@@ -1,6 +1,7 @@
 # Arguments: deadline in seconds, directory of previous files, client URLs of the other members, those of use-member.sh, then those of the
 # calling script.
 
+# shellcheck disable=SC2034 # Scripts that source this use them
 deadline=$1 previous=$2 others=$3; shift 3
 . ../../observe/use-member.sh
 

@@ -10,3 +10,4 @@ if ! await_member "$patience" ''; then
   await_member "$deadline" "$old_pid" || report_and_roll_back
 fi
 forget_previous
+start_dependents

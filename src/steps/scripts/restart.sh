@@ -19,3 +19,4 @@ state stopping
 begin_restart
 await_member "$deadline" "$old_pid" || report_and_roll_back
 forget_previous
+start_dependents

@@ -15,6 +15,7 @@ begin_restart() {
   restarts_before=0 had_data_open=
   # On some systems, even root cannot list the open files of a process.
   [ -z "$old_pid" ] || ! has_data_open "$old_pid" || had_data_open=yes
+  [ "${dependents:-}" ] || record_dependents
   begin_job restart
   [ -z "$had_data_open" ] || end_stopped_process "$old_pid"
 }
@@ -30,7 +31,7 @@ report_and_roll_back() {
   restore_from "$previous"
   begin_restart
   if await_member "$deadline" "$old_pid"; then
-    forget_previous; echo '#@ rolled-back healthy'
+    forget_previous; echo '#@ rolled-back healthy'; start_dependents || :
   elif [ -e "$previous.next/list" ]; then
     state 'the previous files fail too: restoring the new ones'
     restore_from "$previous.next"

@@ -4,3 +4,4 @@ state starting
 begin_job start
 await_member "$deadline" "" || report_and_roll_back
 forget_previous
+start_dependents

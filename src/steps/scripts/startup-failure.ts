@@ -1,4 +1,5 @@
 import type { ErrorFacts } from '#base/errors.ts'
+import { plainWord } from '#base/plain-word.ts'
 import { suggest } from '#base/suggest.ts'
 import { diagnoseFailedStart, type Diagnosis } from '#deployed/service/diagnosis.ts'
 import { scriptFailure } from '#engine/script-failure.ts'
@@ -29,6 +30,8 @@ export function memberFailure(
     const report = section(stdout, 'report')
     const journal = withoutStartQuestions(section(stdout, 'journal'))
     const rolledBack = /^#@ rolled-back (healthy|unhealthy|not)$/m.exec(stdout)?.[1]
+    const downUnits = /^#@ dependents-down (.+)$/m.exec(stdout)?.[1]?.split(' ').map(plainWord)
+    if (report === '' && downUnits !== undefined) return dependentsDown(host, downUnits, stderr)
     // Without a report, the script has failed for another reason than the member's start.
     if (report === '') return scriptFailure(host, tried, { code, stderr })
     if (/^#@ still-loads$/m.test(stdout))
@@ -73,6 +76,20 @@ export function memberFailure(
         `more: journalctl -u ${service.name} on ${host}`,
       ],
     }
+  }
+}
+
+function dependentsDown(host: NodeName, units: string[], stderr: string): ErrorFacts {
+  return {
+    code: 'dependent-unit-down',
+    message: `the member is healthy, but these units were stopped with it, and did not start again: ${units.join(', ')}`,
+    host,
+    tried: `systemctl start ${units.join(' ')}`,
+    answered: stderr.trim() || 'it ended right after its start',
+    next: [
+      `find the cause: ${suggest`exec --sudo --on ${host} -- systemctl status ${units}`}`,
+      'repair and start it, then run the same command again',
+    ],
   }
 }
 

@@ -40,7 +40,10 @@ test.skipIf(process.platform !== 'linux')(
     const script = { text: change?.script.text ?? '', args: ['b2', unitName, join(bin, 'etcdctl'), ...access] }
     expect(await runHere(script, bin)).toMatchObject({ code: 0 })
     const calls = (await readFile(join(folder, 'calls'), 'utf8')).split('\n').filter((call) => !/ show /.test(call))
-    expect(calls.slice(0, 2)).toEqual(['etcdctl move-leader b2', 'systemctl stop etcd.service'])
+    expect(calls.slice(0, 2)).toEqual([
+      'etcdctl move-leader b2',
+      'systemctl stop etcd.service --job-mode=ignore-requirements',
+    ])
     expect(calls.join()).not.toMatch(/disable/)
   },
 )

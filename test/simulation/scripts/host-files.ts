@@ -27,11 +27,10 @@ export const changingFiles: Models = {
   'features/exec/read-mark.sh': ({ machine, args: [path, id] }) => textOf(machine, path).split(`${id} `)[1],
   'rm -f -- "$1" "$1.new"': removeAll,
   'steps/make-accounts.sh': ({ machine }) => void (machine.hasAccounts = true),
-  'steps/make-directories.sh': ({ machine, args }) => {
-    while (args.length > 0) {
-      const [path = '', mode = '', owner = '', group = ''] = args.splice(0, 4)
-      makeDirectory(machine, path, { mode: Number.parseInt(mode, 8), owner, group })
-    }
+  'steps/make-directories.sh': makeDirectories,
+  'steps/prove-directories.sh': (call) => {
+    takeAccess(call)
+    makeDirectories(call)
   },
   'steps/change-owner.sh': ({ machine: { files }, args: [account = '', ...paths] }) => {
     const [owner = '', group = ''] = account.split(':')
@@ -79,4 +78,11 @@ function install(call: Call): void {
 
 function removeAll({ machine, args }: Call): void {
   remove(machine, ...args)
+}
+
+function makeDirectories({ machine, args }: Call): void {
+  while (args.length > 0) {
+    const [path = '', mode = '', owner = '', group = ''] = args.splice(0, 4)
+    makeDirectory(machine, path, { mode: Number.parseInt(mode, 8), owner, group })
+  }
 }

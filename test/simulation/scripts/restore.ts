@@ -47,7 +47,7 @@ export const restoring: Models = {
     if (built !== undefined) writeFile(machine, path, JSON.stringify({ ...built, store: storeIn(file) }))
     else machine.data &&= { ...machine.data, store: storeIn(file) }
   },
-  'systemctl start --no-block "$1.service"': (call) => startUnit(call, call.machine, call.args[0] ?? ''),
+  'features/recovery/restore/queue-start.sh': (call) => startUnit(call, call.machine, call.args[0] ?? ''),
   'session/read-unit-state.sh': ({ machine, args: [unit = '', path, env] }) =>
     linesOf([
       ...unitLines(machine, unit.replace('.service', '')),

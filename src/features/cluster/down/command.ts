@@ -22,8 +22,8 @@ import { vacantHostProblem, vacantHosts } from '#observe/vacant-hosts.ts'
 import { hasSamePeerAddress } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { refuseUnwritablePki } from '#pki/writable.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
 import { checkHostIsOurs } from '#preflight/data/foreign.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { checkRenamableData } from '#preflight/data/renamable.ts'
 import { formerCluster, formerMemberWarning } from '#preflight/members/former-members.ts'
 import { manualCleanupAdvice, cleanupRisk, pendingCleanups } from '#preflight/members/pending-cleanup.ts'
@@ -42,6 +42,7 @@ import { recordRemovedHosts } from '#session/left-hosts.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { countText } from '#ui/units.ts'
 import { readKnownSecrets } from './known-secrets.ts'
 import { lacksBinaries } from './lacks-binaries.ts'
@@ -76,7 +77,7 @@ export function down(options: DownOptions): Promise<ExitCode> {
     )
     // A member may still run on files that were deleted, and stopping it would lose that data. Only `--purge` accepts
     // that.
-    refuse(session, foreign.length > 0 || purge ? foreign : checkDeletedData(cluster, before), 'nothing was changed')
+    refuse(session, foreign.length > 0 || purge ? foreign : checkLostFiles(cluster, before), 'nothing was changed')
     refuse(session, checkAddresses(cluster, before, without), 'nothing was changed')
     const unmovable = reachedHosts(before).flatMap(([host, hostState]) =>
       checkRenamableData(cluster, host, hostState, { purge }),
@@ -84,6 +85,7 @@ export function down(options: DownOptions): Promise<ExitCode> {
     refuse(session, unmovable, 'nothing was changed')
     await confirmUnlisted(session, before, without)
     warnOfV2Keys(session, before)
+    warnOfDependents(session, [...before.hosts.keys()], before, 'removal')
     const backupsToPurge = purge ? await preparePurge(session, before) : undefined
     await confirmRemoval(session, backupsToPurge, unfinished, before)
     // Find the secrets that stay on the hosts. Take the hosts from `pki/`, as the inventory may already name new ones

@@ -16,7 +16,10 @@ if [ "$peer_port" ] && leads "$@"; then
   while [ "$tries" -gt 0 ] && has_peers; do tries=$((tries - 1)); sleep 0.1; done
 fi
 pid=$(systemctl show "$service.service" -p MainPID); pid=${pid#MainPID=}
-systemctl disable --now "$service.service" 2>&1
+unit=$service.service
+. ../../../steps/scripts/stop-unit.sh
+systemctl disable "$unit" 2>&1
+stop_unit 2>&1
 systemctl reset-failed "$service.service" 2>/dev/null || :
 # systemd gives up on a process that hangs in the kernel, and reports success.
 case $pid in [1-9]*) [ ! -d "/proc/$pid" ] || { echo "process $pid cannot be killed; reboot this host" >&2; exit 1; } ;; esac

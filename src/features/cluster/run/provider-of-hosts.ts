@@ -1,7 +1,7 @@
 import { readStoredLists, withStoredLists, type StoredLists } from '#observe/data/stored-member-list.ts'
 import { withOnePartition } from '#observe/partitions.ts'
 import { reached } from '#observe/state.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { checkOneCluster } from '#preflight/members/one-cluster.ts'
 import type { Session } from '#session/session.ts'
 import type { ClusterProvider } from '#session/stages/etcd-provider.ts'
@@ -28,7 +28,7 @@ export async function providerOfHosts({ cluster, state }: Session): Promise<Clus
       const { takesDown = '' } = change
       const isStopped = reached(observed, takesDown)?.process === undefined
       const [problem] = [
-        ...checkDeletedData(cluster, observed, new Set([takesDown])),
+        ...checkLostFiles(cluster, observed, new Set([takesDown])),
         ...(isStopped ? checkOneCluster(cluster, observed, (host) => host === takesDown) : []),
       ]
       return problem ?? hosts.guard(change, wanted, observed)

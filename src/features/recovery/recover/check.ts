@@ -3,7 +3,7 @@ import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { membersWithoutQuorum, unstartedVoters, type KnownMember } from '#observe/data/known-members.ts'
 import { withAllPartitions } from '#observe/partitions.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { firstProblems } from '#preflight/first-problems.ts'
 import { checkOneCluster } from '#preflight/members/one-cluster.ts'
 import { stalledRemoval } from '#preflight/members/stalled-removal.ts'
@@ -64,7 +64,7 @@ async function checkGivingUpOldCluster(situation: Situation, { named, search }: 
     () => checkSilent(fullSession.cluster, allHosts),
     () => checkHostsRemain(cluster, gone),
     () => checkOldMembers(cluster, observed, search.clusterId),
-    () => checkDeletedData(cluster, observed),
+    () => checkLostFiles(cluster, observed),
     async () =>
       search.side ? [] : checkQuorumIsLost(cluster, oldMemberCount, observed, await readEtcdMemberList(situation)),
     () => checkDeadHosts(situation, named),

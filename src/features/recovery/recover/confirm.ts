@@ -7,6 +7,7 @@ import { warnOfV2Keys, v2KeysOf, v2Sentence } from '#observe/data/v2-keys.ts'
 import type { SnapshotFacts } from '#preflight/data/snapshot-fits.ts'
 import { lostWritesAdvice } from '#preflight/members/one-cluster.ts'
 import { notConfirmed } from '#session/confirm.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { settleLocks } from '../locks/confirm.ts'
 import type { LockContext } from '../locks/context.ts'
 import type { LockDecision } from '../locks/decide.ts'
@@ -141,6 +142,7 @@ async function askToEndCluster({ session, observed, gone }: Situation, consequen
     ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
   ]
+  warnOfDependents(session, [...observed.hosts.keys()], observed)
   printConsequences(session, consequences)
   if (!(await ask.typed(question.join(' '), cluster.name, '--yes'))) throw notConfirmed()
 }

@@ -5,6 +5,7 @@
 port=$1 needed=$2 patience=$3; shift 3
 . ../../../observe/use-member.sh
 . ../../../steps/scripts/member-works.sh
+. ../../../steps/scripts/stop-unit.sh
 
 cannot_run() {
   journalctl -u "$unit" -n 200 --no-pager -o cat 2>/dev/null | grep -iE 'panic|fatal|refusing| C \|' | tail -n 1 | cut -c1-400 >&2
@@ -16,7 +17,9 @@ no_peer_waits() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$port 0+:0000 0A [0-9A-F]+:0+ 
 read_unit
 if [ "$pid" = 0 ]; then
   systemctl reset-failed "$unit" 2>/dev/null || :
-  systemctl restart --no-block "$unit" || exit 7
+  allow_start
+  # The restart ends the pause after a crash, and the start brings what the unit requires.
+  systemctl start --no-block "$unit" && systemctl restart --no-block "$unit" "$alone" || exit 7
 fi
 waited=0 listened=0 first=''
 while :; do

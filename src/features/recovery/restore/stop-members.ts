@@ -1,4 +1,5 @@
 import { combineErrors, DeployError } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { suggest } from '#base/suggest.ts'
 import type { EtcdChange } from '#desired/state.ts'
 import { allWaves } from '#engine/plan.ts'
@@ -31,7 +32,7 @@ export function warnOfStoppedAndThrow(session: Session): (error: unknown) => nev
 
 /** Does not wait for the members, which become ready only with a quorum. */
 export function startMembers(session: Session, hosts: readonly NodeName[]): Promise<void> {
-  const script = { text: 'systemctl start --no-block "$1.service"', args: [session.cluster.service.name] }
+  const script = { text: queueStart, args: [session.cluster.service.name] }
   const start = { what: 'start the member', why: 'it does not run', script, timeoutMs: 60_000, after: () => ({}) }
   const wave = hosts.map((name) => hostChange(name, start))
   return withLocks(session, async (locked) => throwAll(await changeHosts(locked, wave, 1)))
@@ -50,3 +51,5 @@ export async function changeHosts(session: Session, wave: EtcdChange[], number: 
 export function throwAll(failures: readonly DeployError[]): void {
   if (failures.length > 0) throw combineErrors(failures, `${failures.length} hosts failed`)
 }
+
+const queueStart = shellFile(import.meta.url, './queue-start.sh')

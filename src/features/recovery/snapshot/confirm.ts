@@ -4,7 +4,7 @@ import { DeployError } from '#base/errors.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { savedTime } from '#etcd/snapshot/saved-time.ts'
 import type { HostFile } from '#observe/data/host-file.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { isDatabaseReadable } from '#preflight/data/snapshot-fits.ts'
 import type { SnapshotFlags } from '#session/operation/snapshot-before.ts'
 import { lockFactsOnceSettled, recordLocks, refuseRiskyLocks, settleLocks } from '../locks/confirm.ts'
@@ -130,7 +130,7 @@ async function readRestoreFacts(
     source,
     flags,
     databases: await servingDatabases(situation),
-    hasDeletedData: checkDeletedData(cluster, observed).length > 0,
+    hasDeletedData: checkLostFiles(cluster, observed).length > 0,
     earlierCopy: earlier?.copy,
   }
 }

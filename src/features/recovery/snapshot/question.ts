@@ -6,9 +6,10 @@ import { snapshotStatus, servedRevision } from '#etcd/snapshot/snapshot-status.t
 import { highestRevision } from '#observe/data/highest-revision.ts'
 import { warnOfV2Keys, v2Sentence, v2KeysOf } from '#observe/data/v2-keys.ts'
 import { partitionsOf } from '#observe/partitions.ts'
-import { checkDeletedData } from '#preflight/data/deleted.ts'
+import { checkLostFiles } from '#preflight/data/lost-files.ts'
 import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
 import { notConfirmed } from '#session/confirm.ts'
+import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { stepsBeforeRestore } from '../locks/messages.ts'
 import { namesOf } from '../restore/members.ts'
 import { printConsequences } from '../restore/question.ts'
@@ -35,7 +36,7 @@ export async function askToReplace(
     })
   }
   // Data that was deleted under a running member cannot be renamed, so only a snapshot keeps it.
-  const deleted = checkDeletedData(cluster, observed)
+  const deleted = checkLostFiles(cluster, observed)
   if (saved === undefined) refuse(session, deleted)
   else
     for (const { error } of deleted)
@@ -49,6 +50,7 @@ export async function askToReplace(
   })
   const howToCompare = `to see which keys change: ${suggest`backup fetch ${source.from}`}, then restore that file instead`
   warnOfV2Keys(session, observed)
+  warnOfDependents(session, [...observed.hosts.keys()], observed)
   printConsequences(session, {
     source: source.description ?? source.from,
     lost: [message, ...details, ...(present.how === 'later download' ? [howToCompare] : [])],
