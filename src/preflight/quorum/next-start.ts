@@ -15,7 +15,8 @@ export function checkNextStart(
   observed: ObservedState,
 ): Problem | undefined {
   const hostState = reached(observed, member)
-  if (hostState === undefined || !isHealthy(hostState)) return undefined
+  // A predicted process lacks these facts.
+  if (hostState?.process?.nextStart === undefined || !isHealthy(hostState)) return undefined
   const [lostData] = checkLostFiles(cluster, observed, new Set([member]))
   if (lostData !== undefined) return lostData
   const obstacles = startObstacles(clusterOn(cluster, member), member, hostState).filter(

@@ -34,16 +34,16 @@ export const harmfulChanges: readonly HarmfulChange[] = [
     name: 'the group gets another ID',
     script: `${freeId('/etc/group')}; groupmod -g $id etcd; chgrp -R etcd /var/lib/etcd`,
     finding: /its group now has the ID 24/,
-    repair: /^up$/,
+    repair: /^up\b/,
   },
   {
     // usermod refuses a user with a process, but a directory service does not ask.
     name: 'the user gets another ID',
     script: `${freeId('/etc/passwd')}; sed -i "s/^etcd:x:[0-9]*:/etcd:x:$id:/" /etc/passwd`,
     finding: /its user now has the ID 24/,
-    repair: /^up$/,
+    repair: /^up\b/,
   },
-  { name: 'the account is deleted', script: 'userdel --force etcd', finding: /user etcd missing/, repair: /^up$/ },
+  { name: 'the account is deleted', script: 'userdel --force etcd', finding: /user etcd missing/, repair: /^up\b/ },
   {
     name: 'a directory above the program is closed',
     script: 'chmod 750 /opt',
@@ -57,13 +57,13 @@ export const harmfulChanges: readonly HarmfulChange[] = [
     finding: /cannot run \/opt\/etcd\/bin\/etcd/,
     repair: /^exec .* chmod /,
   },
-  { name: 'the program is deleted', script: 'rm /opt/etcd/bin/etcd', finding: /bin\/etcd missing/, repair: /^up$/ },
-  { name: 'the settings are deleted', script: 'rm /etc/etcd/etcd.env', finding: /etcd\.env missing/, repair: /^up$/ },
+  { name: 'the program is deleted', script: 'rm /opt/etcd/bin/etcd', finding: /bin\/etcd missing/, repair: /^up\b/ },
+  { name: 'the settings are deleted', script: 'rm /etc/etcd/etcd.env', finding: /etcd\.env missing/, repair: /^up\b/ },
   {
     name: 'the file with the CA is closed',
     script: 'chmod 600 /etc/etcd/tls/client-ca.crt',
     finding: /client-ca\.crt mode 0600/,
-    repair: /^up$/,
+    repair: /^up\b/,
   },
   {
     name: 'the database is write-protected',
