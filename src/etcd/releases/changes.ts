@@ -1,3 +1,5 @@
+import { atLeast } from './versions.ts'
+
 // The releases that changed a behaviour on which a command depends. A list has the first release of each minor version
 // that got the change, for `isSince`.
 
@@ -19,8 +21,10 @@ export const readyzFailsOnLearnersSince = '3.5.19'
  */
 export const storedMembersCurrentSince = '3.5.26'
 
-/** These releases store no promotion and no later name in the database: an added member stays nameless there. */
-export const storesNoPromotions = { since: '3.5.1', fixed: '3.5.20' }
+/** Whether the database shows each member as it was added, so that neither a learner nor an empty name means anything. */
+export function keepsMembersAsAdded(version: string): boolean {
+  return atLeast(version, '3.5.1') && !atLeast(version, '3.5.20')
+}
 
 /** The configuration file has the keys `allowed-cn` and `allowed-hostname`. */
 export const allowedNamesInFileSince = '3.5.14'

@@ -1,12 +1,13 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
 import { storedMembersCurrentSince } from '#etcd/releases/changes.ts'
+import { keepsMembersAsAdded } from '#etcd/releases/changes.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ObserveContext } from '../hosts.ts'
 import { matchMembers } from '../match-members.ts'
 import { isHealthy, memberList } from '../members.ts'
 import { reached, reachedHosts, type ObservedState } from '../state.ts'
-import { keepsMembersAsAdded, storedMemberList } from './stored-member-list.ts'
+import { storedMemberList } from './stored-member-list.ts'
 
 /** An entry of etcd's member list, with the node of the inventory to which it belongs. */
 export interface KnownMember extends MemberEntry {

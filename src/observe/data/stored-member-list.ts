@@ -1,6 +1,5 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
-import { storesNoPromotions } from '#etcd/releases/changes.ts'
-import { atLeast } from '#etcd/releases/versions.ts'
+import { keepsMembersAsAdded } from '#etcd/releases/changes.ts'
 import type { StoredMembers } from '#etcd/snapshot/stored-members.ts'
 import type { Connection } from '#host/host.ts'
 import type { NodeName } from '#inventory/model.ts'
@@ -44,11 +43,6 @@ export async function readStoredLists(context: Context, observed: ObservedState)
 
 export function withStoredLists(observed: ObservedState, lists: StoredLists): ObservedState {
   return [...lists].reduce((state, [host, storedList]) => withHost(state, host, () => ({ storedList })), observed)
-}
-
-/** Whether the database shows each member as it was added. Neither a learner nor an empty name then means anything. */
-export function keepsMembersAsAdded(version: string): boolean {
-  return atLeast(version, storesNoPromotions.since) && !atLeast(version, storesNoPromotions.fixed)
 }
 
 /**

@@ -62,7 +62,7 @@ export async function swapAndStart(
     await findSource(session, onHost, recorded).catch(warnAndRethrow)
 
   // Stop all members, then rename their data. With these renames, the old data is given up.
-  const endOutage = warnOfOutageAtInterruption(session, record)
+  const endWarning = warnOfOutageAtInterruption(session, record)
   const afterShutdown = await giveUpOldCluster(situation, record).catch(warnAndRethrow)
 
   // Members that had no leader may have their last writes only in their logs. `recover` has applied these already.
@@ -76,7 +76,7 @@ export async function swapAndStart(
   // Move the new data into place, and start the members.
   const start = { record: finalRecord, upload, prepared, readLocks, afterShutdown }
   const { observed, users } = await startNewCluster(situation, start, options)
-  endOutage()
+  endWarning()
 
   // Try a write, and end the record. It ends even after a rejected write, as it would block the repair.
   const userWarnings = await userProblems(session, restorationOf(finalRecord.operation), users, observed)
@@ -112,7 +112,9 @@ async function giveUpOldCluster(
     if (gone.length > 0 && onHost === undefined) await endAbandoned(session, gone)
     // A host that has died since still has its keys and its renamed data.
     const lost = gone.filter((member) => !session.cluster.nodes.some((node) => hasSamePeerAddress(node, member)))
-    if (clusterId !== undefined) await (await session.state.openPki())?.records.rememberLost(clusterId, lost)
+    // `endAbandoned` may have changed `pki/`, so it is read again.
+    if (clusterId !== undefined && lost.length > 0)
+      await (await session.state.openPki())?.records.rememberLost(clusterId, lost)
     return undefined
   }
   const afterShutdown = await endMembers(session, clusterId, {
