@@ -43,10 +43,8 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
       'node1',
       `mkdir ${folder}; printf '[Unit]\\nRequires=etcd.service\\nAfter=etcd.service\\n' >${folder}/etcd.conf`,
     )
-    await startPatroni('node1', await readSettingsFor(site, 'patroni'))
     await hostOutput('node2', installScript(all))
     await hostOutput('node3', installScript(unbound))
-    sparedAtFirst = await spared()
   }, 900_000)
 
   afterAll(async () => {
@@ -55,6 +53,8 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
   })
 
   test('plan names them, and a restart spares them all', async () => {
+    await startPatroni('node1', await readSettingsFor(site, 'patroni'))
+    sparedAtFirst = await spared()
     await expectDone(site.run('status'))
     const boundAtFirst = await processesOf('node2', bound)
     site.edit({ settings: { ...smallQuota, 'snapshot-count': 20_000 } })
