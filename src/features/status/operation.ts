@@ -5,7 +5,7 @@ import type { OperationStatus } from './model.ts'
 import type { StatusReading } from './reading.ts'
 
 export function operationStatus(reading: StatusReading): OperationStatus | null {
-  const { observed, operation: local, progress, runBy } = reading
+  const { observed, operation: local, progress, runBy, deadEnd } = reading
   const operation = unfinishedOperation(observed, local)
   if (operation === undefined) return null
   const { name, since, controller } = operation
@@ -13,12 +13,12 @@ export function operationStatus(reading: StatusReading): OperationStatus | null 
   const seenOn = [...(local === undefined ? [] : ['this machine']), ...holders.map(([host]) => host)]
   return {
     name,
-    finish: finishCommand(operation),
+    finish: deadEnd?.finish ?? finishCommand(operation),
     abort: reading.isTooLateToAbort === true ? null : (abortLine(operation) ?? null),
     since,
     controller,
     seenOn,
-    stands: progress ?? null,
+    stands: deadEnd?.why ?? progress ?? null,
     ...(operation.claimed && { claimed: true }),
     ...(runBy !== undefined && { runBy }),
   }

@@ -40,7 +40,7 @@ import { checkUnshared } from '#preflight/unshared.ts'
 import { activityOf, observeFormerMembers, type FormerMemberState } from '#session/forget-former-members.ts'
 import { liveRun } from '#session/live-run.ts'
 import type { KnownOperation } from '#session/operation/recorded.ts'
-import { isTooLateToAbort, knownOperation } from '#session/operation/registry.ts'
+import { isTooLateToAbort, knownOperation, readDeadEnd } from '#session/operation/registry.ts'
 import { EtcdProvider } from '#session/stages/etcd-provider.ts'
 import { wholeInventory } from '#session/stages/scope.ts'
 import type { StatusWarning } from '#session/status-section.ts'
@@ -162,6 +162,7 @@ export async function readStatus(
     ofSections: new Map([...machineReadings, ...hostReadings]),
     operation: validLocalRecord,
     isTooLateToAbort: unfinished !== undefined && (await isTooLateToAbort(context, unfinished, observed)),
+    deadEnd: unfinished && (await readDeadEnd(context, unfinished, observed)),
     runBy: activeRun?.holder,
     recordedVoters: voters,
     progress: progress?.text,

@@ -2,6 +2,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { NodeName } from '#inventory/model.ts'
 import type { ClusterAnswers } from '#observe/ask-cluster.ts'
 import type { Integrity } from '#observe/integrity/compare-hashes.ts'
+import type { DeadEnd } from '#session/operation/recorded.ts'
 import type { StatusFacts, StatusWarning } from '#session/status-section.ts'
 import type { ObservedDrift } from './drift.ts'
 import type { SectionReadings } from './sections.ts'
@@ -26,5 +27,6 @@ export interface StatusReading extends Omit<StatusFacts, 'clusterId'> {
   progress?: string | undefined
   /** True if the operation has gone too far for `--abort`. */
   isTooLateToAbort?: boolean
+  deadEnd?: DeadEnd | undefined
   warnings: StatusWarning[]
 }

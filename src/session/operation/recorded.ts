@@ -2,6 +2,7 @@ import { suggest } from '#base/suggest.ts'
 import type { EtcdStage, EtcdStep } from '#desired/state.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import type { ObserveContext } from '#observe/hosts.ts'
 import { reached, reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { unreachableHostAdvice } from '#preflight/lost-host.ts'
 import type { Session } from '../session.ts'
@@ -19,6 +20,12 @@ export interface RecordedOperation {
    * function cannot be cancelled.
    */
   progress?(cluster: Cluster, record: OperationRecord, observed: ObservedState): ChangesSoFar
+  /** If the operation's own command would now be refused: the reason, and the command that ends it instead. */
+  deadEnd?(
+    context: ObserveContext & Pick<Session, 'state'>,
+    record: OperationRecord,
+    observed: ObservedState,
+  ): Promise<DeadEnd | undefined>
   /** For an operation whose `--abort` rolls its changes back: whether it is too late for that. */
   isPastReturn?(state: Session['state'], record: OperationRecord): Promise<boolean>
   /**
@@ -28,6 +35,11 @@ export interface RecordedOperation {
   joining?(session: Session, record: OperationRecord, others: ObservedState): Promise<JoinRules>
   /** Describes members that differ between the record and the inventory. Left out if they cannot differ. */
   differences?(cluster: Cluster, record: OperationRecord, observed: ObservedState): string[]
+}
+
+export interface DeadEnd {
+  why: string
+  finish: string
 }
 
 /**

@@ -6,6 +6,7 @@ import { operationKinds } from '../feature.ts'
 import type { Session } from '../session.ts'
 import {
   finishLine,
+  type DeadEnd,
   type JoinRules,
   type KnownOperation,
   type ChangesSoFar,
@@ -43,6 +44,12 @@ export async function isTooLateToAbort(
 ): Promise<boolean> {
   if (abortsAfterChanges(record)) return (await (await load(record))?.isPastReturn?.(state, record)) ?? false
   return observed !== undefined && (await readOperationProgress(cluster, record, observed)).kind === 'changed'
+}
+
+export async function readDeadEnd(
+  ...[context, record, observed]: Parameters<NonNullable<RecordedOperation['deadEnd']>>
+): Promise<DeadEnd | undefined> {
+  return (await load(record))?.deadEnd?.(context, record, observed)
 }
 
 /** Describes the members that differ between the record and the inventory. */

@@ -10,8 +10,9 @@ import type { ObserveContext } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { ClusterRecords } from '#pki/cluster-records.ts'
+import type { RecordedOperation } from '#session/operation/recorded.ts'
 import { goneOption } from '../restore/options.ts'
-import type { Restoration } from '../restore/recorded.ts'
+import { restorationOf, type Restoration } from '../restore/recorded.ts'
 
 type Store = { records: Pick<ClusterRecords, 'formed'> } | undefined
 
@@ -109,3 +110,16 @@ export function checkNoneLost(lost: readonly NodeName[], observed: ObservedState
     ],
   })
 }
+
+/** Tells `status` of a restore that `checkNoneLost` would refuse. A host that does not answer may still return. */
+export const recordedSnapshotRestore = {
+  // Only the command itself has the data that its stages need.
+  stages: () => Promise.resolve(undefined),
+  async deadEnd(context, record, observed) {
+    const store = await context.state.openPki().catch(() => undefined)
+    const lost = await lostUnlessQuorumCanReturn(context, restorationOf(record), store, observed)
+    if (lost.length === 0 || lost.some((name) => reached(observed, name) === undefined)) return undefined
+    const why = `the new cluster has lost its quorum with the data of ${lost.join(', ')}; unless that data can be put back, only a recovery ends this`
+    return { why, finish: suggest`recover` }
+  },
+} satisfies RecordedOperation
