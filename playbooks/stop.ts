@@ -1,11 +1,13 @@
 import { definePlaybook, stage, type Playbook } from 'etcd-deploy'
 
+import { withHold, type Hold } from '#steps/holds.ts'
 import { stopAll, stopInTurn } from '#steps/stop.ts'
 
-/** Stops the whole cluster, or some members one at a time. The services stay enabled and start at the next boot. */
-export default function stop({ whole: isWholeCluster }: { whole: boolean }): Playbook {
+/** Stops the whole cluster, or some members one at a time. Without a `hold`, they start again at the next boot. */
+export default function stop({ whole: isWholeCluster, hold }: { whole: boolean; hold?: Hold | undefined }): Playbook {
+  const step = isWholeCluster ? stopAll : stopInTurn
   return definePlaybook({
     name: 'stop',
-    stages: [stage('members are stopped', [isWholeCluster ? stopAll : stopInTurn])],
+    stages: [stage('members are stopped', [hold === undefined ? step : withHold(step, hold)])],
   })
 }

@@ -5,6 +5,7 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { checkOtherEtcd } from '#observe/foreign/other-processes.ts'
 import { formerConfigOf } from '#observe/foreign/ownership.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import { hasQuorum, mayBeMember } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { clockProblems } from './clocks.ts'
@@ -73,6 +74,7 @@ export function preflight(
         return isChanged
           ? hostProblems(cluster, node, hostState, { observed, keepsFiles, ownsData, links: linkPurpose })
           : []
+      if (hiddenHold(observed, node.name) !== undefined) return []
       // An unreachable host blocks the run only if the run would change it.
       if (!isChanged) return asWarnings(unreachableProblems(node, observed, { forming: false }))
       const isMember = isFormed && mayBeMember(cluster, node, observed)

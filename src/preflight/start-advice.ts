@@ -4,6 +4,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { runsOnDeletedData } from '#observe/data/member-data.ts'
+import { hiddenHold, withoutHeld } from '#observe/holds.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { admit } from './admit.ts'
 import { expiredOn, renewalLine } from './certificates/expired.ts'
@@ -19,9 +20,17 @@ interface StartAdvice {
 }
 
 /** Returns the stopped members that can start, and the command for that. `local`: the controller's operation record. */
-export function startAdvice(cluster: Cluster, observed: ObservedState, local?: OperationRecord): StartAdvice {
+export function startAdvice(cluster: Cluster, withHeld: ObservedState, local?: OperationRecord): StartAdvice {
+  const observed = withoutHeld(cluster, withHeld)
   const advice = withPresentFiles(cluster, observed, local)
   const { names } = advice
+  const held = cluster.nodes.flatMap(({ name }) => (hiddenHold(observed, name) === undefined ? [] : name))
+  // Held members are advised only if the quorum needs them, and those on hosts that answer come first.
+  if (held.length > 0 && checkStartQuorum(cluster, observed, new Set(names)).length > 0) {
+    const answering = held.filter((name) => hiddenHold(observed, name)?.hostState?.kind === 'reached')
+    const all = [...names, ...(answering.length > 0 ? answering : held)]
+    return { names: all, line: suggest`start --on ${all.join(',')}` }
+  }
   if (expiredOn(cluster, observed, names).length === 0) return advice
   const line = renewalLine(cluster, observed, names, unfinishedOperation(observed, local))
   return line === undefined ? advice : { names, line, renews: true }

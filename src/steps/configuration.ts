@@ -1,12 +1,13 @@
 import { shellFile } from '#base/shell-file.ts'
 import { runsAsDesired } from '#desired/compare-process.ts'
 import { differing, putFiles, type DesiredFile } from '#desired/file.ts'
-import { startFiles, type EtcdChange, type EtcdStep } from '#desired/state.ts'
+import { startFiles, type DesiredState, type EtcdChange, type EtcdStep } from '#desired/state.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasCompleteData } from '#observe/data/member-data.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState, type ObservedUnit } from '#observe/state.ts'
-import { hostChange } from './host-change.ts'
+import { copyHolds, endHold } from './holds.ts'
+import { changeEach, hostChange } from './host-change.ts'
 import { mayRestartTogether } from './start.ts'
 
 /**
@@ -20,7 +21,7 @@ export const configuration: EtcdStep = {
   next: (desired, observed) => {
     // True if the whole cluster is down, and only a restart of all members at once can help.
     const restartTogether = mayRestartTogether(desired, observed)
-    return reachedHosts(observed).flatMap(([host, hostState]) => {
+    const ofMembers = reachedHosts(observed).flatMap(([host, hostState]) => {
       const member = desired.members.get(host)
       if (member === undefined) return []
       // A restore from a file on a host builds the new cluster from that one member, and adds the others later.
@@ -48,7 +49,15 @@ export const configuration: EtcdStep = {
       if (!hostState.files.has(member.unit.path) || (hostState.unit.enabled && !hostState.unit.needsReload)) return []
       return [enableChange(host, hostState, desired.cluster.service.name)]
     })
+    return [...ofMembers, ...holdChanges(desired, observed)]
   },
+}
+
+/** A member that joins is a new one, so the hold of its predecessor ends. All hosts learn which members are held. */
+function holdChanges({ cluster, joins }: DesiredState, observed: ObservedState): EtcdChange[] {
+  const ended = changeEach(observed, (hostState, host) => (host === joins ? endHold(cluster, hostState) : undefined))
+  const afterwards = ended.reduce((state, change) => change.predict(state), observed)
+  return [...ended, ...copyHolds(cluster, afterwards)]
 }
 
 const loadUnit = shellFile(import.meta.url, './load-unit.sh')

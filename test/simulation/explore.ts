@@ -1,6 +1,7 @@
 import { flawInData } from './end-data.ts'
 import { differenceOf, isHealthy, leftoverIn } from './end-state.ts'
 import { isBeyondAdvice, type Finding } from './excuses.ts'
+import { knownHeldNodes } from './holds.ts'
 import { areAllLed, hasSoundQuorum, voters } from './model/etcd.ts'
 import { blockedMachine } from './model/links.ts'
 import type { World } from './model/world.ts'
@@ -142,7 +143,16 @@ export class Exploration {
       this.#report('Honest', `status says that the cluster survives a failure, but it needs ${needed.name}`, trace)
     const choices = choicesIn(world, advice)
     const lost = replaceableNode(world)
-    if (lost !== undefined && !choices.some(({ command }) => command.startsWith(`member replace ${lost}`)))
+    // Nobody but the user knows that a held host is lost. Its start must then lead to the repair.
+    const held = knownHeldNodes(world).filter((node) => voters(world).some(({ name }) => name === node))
+    const removal = advice.find((command) => held.some((node) => new RegExp(`^member re.* ${node}`).test(command)))
+    if (removal !== undefined && localRecord(world) === undefined)
+      this.#report('Honest', `status advises ${removal}, which is held`, trace)
+    if (
+      lost !== undefined &&
+      !held.includes(lost) &&
+      !choices.some(({ command }) => command.startsWith(`member replace ${lost}`))
+    )
       this.#report('Live', `status does not name the replacement of ${lost}`, trace)
     if (exitCode !== 0) return this.#positionOf(world, choices)
     if (isRepeated && differenceOf(world, this.#expected, before)) {

@@ -1,3 +1,4 @@
+import { hasEndedOtherHold } from './holds.ts'
 import { hasSoundQuorum, machineRunning } from './model/etcd.ts'
 import type { World } from './model/world.ts'
 import type { Setting } from './scenarios.ts'
@@ -38,6 +39,7 @@ export function harmsOf(
     }
     if (hasQuorum && mustBeClosed && !world.etcd.store.auth.isOn) return 'serves clients without authentication'
     if (working && !world.etcd.members.some(({ id }) => id === working.id)) return 'removes a member that works'
+    if (hasEndedOtherHold(start, world, command) && !endsCluster(start, command)) return 'ends a hold'
     const behind = world.machines.map((machine) => (machine.process && scenario.pausesBehind?.(machine, before)) ?? 0)
     if (Math.max(...behind) > world.user.pausesPassed) return 'passes a pause by itself'
   }

@@ -67,6 +67,9 @@ const onMembers = [
 ]
 const withTls = ['rotate-certs --ca', 'tls isolate-peers', 'change-ip --map 10.0.0.1=10.0.1.1']
 
+const hold = (node: string): string => `stop --on ${node} --hold work`
+const nextPatch = labRelease['3.6'].replace(/\d+$/, (patch) => String(Number(patch) + 1))
+
 export const authLine = "  auth: { root: { password: { env: 'ROOT_PASSWORD' } } },\n"
 
 export const scenarios: Record<string, Scenario> = {
@@ -376,6 +379,48 @@ export const scenarios: Record<string, Scenario> = {
     commands: ['up'],
     faults: ['force-apart node3', 'force-apart node3; stop node2', 'force-apart node3; force-apart node2'],
     attempts: [...onMembers, 'tls enable'],
+  },
+  hold: {
+    ...cluster({ nodes: 5, tls: 'off' }, 'put first'),
+    commands: ['stop --on node1,node5 --hold work', 'start --on node1,node5'],
+    faults: ['boot node5', 'unplug node5', 'wipe node5', 'kill node5', 'stop node2', 'kill node2'],
+  },
+  'hold-of-three': {
+    ...cluster({}, 'put first', hold('node3')),
+    commands: ['start --on node3'],
+    faults: [
+      'kill node3',
+      'reinstall node3',
+      'kill node1',
+      'wipe node2',
+      'stop node2; kill node1',
+      'kill node1; kill node2',
+    ],
+  },
+  'work-beside-hold': {
+    ...cluster({ nodes: 5, hasSecondAddresses: true }, hold('node5')),
+    commands: ['up', 'start --on node5'],
+    faults: ['boot node5', 'unplug node5'],
+    attempts: [
+      ...onMembers,
+      ...withTls,
+      `upgrade ${nextPatch}`,
+      'rotate-certs',
+      'space --reclaim',
+      'member replace node5',
+      'member remove node4 node5',
+    ],
+  },
+  'rotation-beside-hold': {
+    ...cluster({ nodes: 5 }, hold('node5'), 'tune', 'up'),
+    commands: [...ca, 'start --on node5'],
+    faults: ['boot node5'],
+    pausesBehind: pausesOfRotation,
+  },
+  'remove-several': {
+    ...cluster({ nodes: 5, tls: 'off' }, 'kill node4', 'kill node5'),
+    commands: ['member remove node4 node5'],
+    faults: ['stop node2'],
   },
   'no-operation': {
     ...cluster({ nodes: 5 }),

@@ -61,6 +61,10 @@ export function decide(before: World, command: string): World {
   const [, removed] = /^member remove (\S+)$/.exec(command) ?? []
   const leaving = removed === undefined ? goneIn(command) : [nodeNamed(before, removed)]
   user.removedNodes = [...new Set([...user.removedNodes, ...leaving])].toSorted()
+  // Nothing records the later nodes of an interrupted removal, so the user may follow the advice to replace one.
+  const laterNodes = /^member remove node\d( node\d)+$/.test(command) ? command.split(' ').slice(3) : []
+  if (laterNodes.length > 0) user.laterRemovals = laterNodes
+  if (user.laterRemovals?.some((node) => command.startsWith(`member replace ${node}`))) user.hasGivenUp = true
   if (command.includes('--continue')) user.pausesPassed = user.pausesRead.length
   if (givesUp(before, command)) user.hasGivenUp = true
   if (command.includes('--abort') && isRestoring(before)) user.keysGivenUp = []

@@ -8,15 +8,19 @@ import { endpointsText, type Move } from '#inventory/move.ts'
 import { listenSockets } from '#inventory/network/listening.ts'
 import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { checkNoneHeld } from '#preflight/holds.ts'
 import { confirmDisruption, watchClients } from '#session/clients/before.ts'
 import { needsText } from '#session/clients/text.ts'
 import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
+import { endHoldsForRepair } from '#session/holds.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
 import type { BeforeRun, OperationOptions, OperationPlan } from '#session/operation/run.ts'
 import { reportEndpoints } from '#session/print-cluster.ts'
 import { contextOf, type Session } from '#session/session.ts'
+import { withLocks } from '#session/with-locks.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
 import type { AddressArguments } from './arguments.ts'
 import { checkMoves } from './check-moves.ts'
@@ -66,7 +70,12 @@ export function newAddressPlan(
     needs: { ...plan.needs, secrets: areAllHealthy(members.cluster, observed) },
     ask: async () => {
       // The result goes into the record. `copy` is the name under which each member's data is backed up first.
-      if (isRecovery) return { copy: await confirmAddressRecovery(session, moves) }
+      if (isRecovery) {
+        const copy = await confirmAddressRecovery(session, moves)
+        if (holdsIn(session.cluster, observed).size > 0)
+          await withLocks(session, (locked) => endHoldsForRepair(locked, observed))
+        return { copy }
+      }
       const names = moves.map(({ node }) => node)
       await confirmQuorumImpact(sessionAfterMoves(run), options, { names, why: 'its address changes' }, observed)
       if (options.node === undefined && options.map === undefined) await confirmMovesFromInventory(session, moves)
@@ -192,6 +201,7 @@ async function checkNew(session: Session, run: Run, beforeRun: BeforeRun, isReco
   const { cluster } = session
   const impossible = checkMoves(cluster, moves, observed)
   if (impossible.length > 0) return impossible
+  if (!isRecovery) refuse(session, checkNoneHeld(cluster, observed, 'change-ip'))
   await refuseInvalidAddresses(cluster, moves)
   refuse(session, await checkKnownHosts(cluster, moves))
   await refuseUnissuable(members, moves, observed)

@@ -7,6 +7,7 @@ import { refuse } from '#engine/refuse.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Node } from '#inventory/model.ts'
 import { passwordFile } from '#login/passwords.ts'
+import { withoutHeld } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { wrongHostProblems } from '#observe/identity.ts'
 import { acceptedPassword, lacksLogin } from '#observe/login.ts'
@@ -109,7 +110,7 @@ async function refuseOtherHosts(session: Session, observed: ObservedState): Prom
 async function resume(session: Session, observed: ObservedState, sha256: string): Promise<ObservedState> {
   const { cluster } = session
   const starts = cluster.nodes.flatMap((node) => {
-    const hostState = reached(observed, node.name)
+    const hostState = reached(withoutHeld(cluster, observed), node.name)
     const hasPassword = hostState?.files.get(loginLayoutOf(cluster).password)?.sha256 === sha256
     return hasPassword && !isHealthy(hostState) ? [startAfterReset(cluster, node)] : []
   })

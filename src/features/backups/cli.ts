@@ -22,7 +22,7 @@ export function addBackup(root: Command, end: (code: ExitCode) => void): void {
   const nowCommand = declareCommand(backup, 'now', { kind: 'reads' })
   withHostOptions(nowCommand, ['backup now', 'backup now --on node2'])
     .description('save a backup on each host now, one after the other, and then the journal')
-    .option('--on <nodes>', 'only on these nodes (names, separated by commas)')
+    .option('--on <nodes>', 'only on these nodes (names or zones, separated by commas)')
     .action(async (options) => end(await (await import('./now.ts')).backupNow(options)))
 
   const fetch = declareCommand(backup, 'fetch', { kind: 'reads' })

@@ -92,9 +92,10 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     stopsAtWrongKey: true,
     listed: { group: 'Operate', position: 190, summary: 'stop the cluster, or some members' },
   })
-  withChangeOptions(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2'])
-    .description('stop the cluster, or with --on some members; they start again when their hosts boot')
+  withChangeOptions(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2', "stop --on node2 --hold 'new disk'"])
+    .description('stop the cluster, or with --on some members; without --hold, they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
+    .option('--hold <reason>', 'with --on: let nothing start these members until start --on names them')
     .action(async (file, options) => end(await (await import('./stop.ts')).stop(withFile(options, file))))
 
   const start = declareCommand(root, 'start', {
@@ -104,10 +105,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   withHostOptions(start, ['start', 'start inventory.ts', 'start --on node1,node2'])
     .description('start all stopped members at once, and wait until they are healthy')
     .argument('[inventory]', 'inventory file')
-    .option(
-      '--on <nodes>',
-      'start only these nodes (names or zones, separated by commas); the other hosts count only for the quorum',
-    )
+    .option('--on <nodes>', 'start only these nodes (names or zones, separated by commas), and end their holds')
     .action(async (file, options) => end(await (await import('./start.ts')).startCluster(withFile(options, file))))
 
   const down = declareCommand(root, 'down', {

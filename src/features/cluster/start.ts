@@ -1,4 +1,4 @@
-import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
+import { DeployError, exitCode, warningOf, withFacts, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
@@ -7,16 +7,20 @@ import { observeMembers } from '#found/observe-members.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
 import { currentQuota, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
+import { holdsIn, MemberHeld, withoutHeld } from '#observe/holds.ts'
 import { hasQuorum, isHealthy, memberList } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { newNodes } from '#observe/new-nodes.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { linkAdvice } from '#preflight/link-advice.ts'
+import { unreachableHostAdvice } from '#preflight/lost-host.ts'
 import { notAMember } from '#preflight/members/membership.ts'
 import { missingUnits } from '#preflight/missing-unit.ts'
 import { checkStartQuorum } from '#preflight/quorum/start.ts'
+import { startAdvice } from '#preflight/start-advice.ts'
 import { operationNodes } from '#preflight/typed-operation.ts'
 import { unreachableNames } from '#session/connect.ts'
+import { changingHolds } from '#session/holds.ts'
 import { besideOperation } from '#session/operation/beside.ts'
 import { recordedMovingHosts } from '#session/operation/record.ts'
 import { readCommandsToEnd } from '#session/operation/ways-out.ts'
@@ -26,8 +30,12 @@ import { withSession, type Session } from '#session/session.ts'
 import { runStages } from '#session/stages/run-stages.ts'
 import { presentFiles } from '#session/stages/scope.ts'
 import { withoutNewNodes } from '#session/without-new-nodes.ts'
+import { copyHolds } from '#steps/holds.ts'
 
-/** Starts all stopped members at once with their current files, or with `--on` only some of them. */
+/**
+ * Starts all stopped members at once with their current files, or with `--on` only some of them. A held member starts
+ * only if `--on` names it, and first gets the files that it has missed.
+ */
 export function startCluster(options: ChangeOptions): Promise<ExitCode> {
   const work = async (opened: Session): Promise<ExitCode> => {
     // The cluster may have members that another tool runs. Add them, as they count for the quorum.
@@ -44,21 +52,41 @@ export function startCluster(options: ChangeOptions): Promise<ExitCode> {
     // `--on` names them.
     const session = withoutNewNodes(fullSession, observed, [...nodesOfOperation, ...(fullSession.on ?? [])])
     const { cluster, emit, connections } = session
-    // Skip members that another tool runs (`found`), and the operation's nodes unless `--on` names them.
+    const holds = holdsIn(cluster, observed)
+    // Skip members that another tool runs (`found`). Skip held ones and the operation's nodes unless `--on` names them.
+    const onlyByName = [...holds.keys(), ...nodesOfOperation]
     const candidates = cluster.nodes.flatMap(({ name, found }) =>
-      found !== undefined || (nodesOfOperation.includes(name) && session.on?.has(name) !== true) ? [] : name,
+      found !== undefined || (onlyByName.includes(name) && session.on?.has(name) !== true) ? [] : name,
     )
     const { targets, notInstalled } = startTargets(candidates, session.on, observed)
     if (targets.size === 0) refuse(session, notStartable(session, notInstalled, observed))
-    refuse(session, checkStartQuorum(await withoutUnrecorded(session, observed), observed, targets))
+    // A held host that does not answer may be lost after all, which `status` does not consider.
+    const ifLost = unreachableNames(connections)
+      .filter((name) => holds.has(name) && targets.has(name))
+      .flatMap((name) => unreachableHostAdvice(cluster, name, observed))
+    const tooFew = checkStartQuorum(await withoutUnrecorded(session, observed), observed, targets)
+    const withAdvice = ({ error }: Problem): Problem => ({
+      error: withFacts(error, { next: adviceWithHolds(cluster, observed, targets, ifLost) }),
+    })
+    refuse(session, holds.size === 0 ? tooFew : tooFew.map(withAdvice))
     const awaited = await membersToAwait(session, targets, observed)
     const { default: playbook } = await import('../../../playbooks/start.ts')
-    const { observed: after } = await runStages({ ...session, on: awaited }, playbook.stages, options, {
-      ...change,
-      // Start the members with the files that they have, and only warn of unreachable hosts.
-      scope: presentFiles,
-      withoutUnreachable: true,
-    })
+    const released = [...awaited].filter((name) => holds.has(name) && reached(observed, name) !== undefined)
+    const run = async () => {
+      if (released.length > 0)
+        await (await import('./catch-up-held.ts')).catchUpHeld(session, options, { names: released, observed, change })
+      return runStages({ ...session, on: awaited }, playbook.stages, options, {
+        ...change,
+        // Start the members with the files that they have, and only warn of unreachable hosts.
+        scope: { ...presentFiles, checks: [...presentFiles.checks, 'held members'] },
+        withoutUnreachable: true,
+      })
+    }
+    // An interrupted run may have ended a hold without telling the other hosts.
+    const changesHolds = released.length > 0 || copyHolds(cluster, withoutHeld(cluster, observed)).length > 0
+    const { observed: after } = await (changesHolds ? changingHolds(session, run) : run())
+    if (session.on === undefined)
+      for (const [name, hold] of holds) emit({ type: 'warning', ...warningOf(new MemberHeld(name, hold)) })
     const unreachable = unreachableNames(connections).filter((name) => targets.has(name))
     const notServing = [...targets].filter((name) => !unreachable.includes(name) && !isHealthy(reached(after, name)))
     for (const host of notServing.filter((name) => !awaited.has(name)))
@@ -80,7 +108,8 @@ export function startCluster(options: ChangeOptions): Promise<ExitCode> {
     // Without a quorum before the start, an alarm that seems new may just have been unreadable.
     if (hasQuorum(cluster, observed)) failOnNewAlarm(observed, after)
     warnOfAlarms(session, after)
-    if (session.changed.size === 0) emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
+    if (session.changed.size === 0 && unreachable.length < targets.size)
+      emit({ type: 'note', message: `${[...targets].join(', ')}: already healthy` })
     const [operationHost] = nodesOfOperation
     if (unfinished !== undefined && operationHost !== undefined && reached(after, operationHost)?.process === undefined)
       emit({
@@ -94,11 +123,32 @@ export function startCluster(options: ChangeOptions): Promise<ExitCode> {
     if (unreachable.length === 0) return exitCode.done
     throw new DeployError({
       message: `could not reach ${unreachable.join(', ')}; the other members are healthy`,
-      next: `once they answer, run ${suggest`start`} again`,
+      next: [
+        `once they answer, run ${unreachable.some((name) => holds.has(name)) ? 'the same command' : suggest`start`} again`,
+        ...ifLost,
+      ],
     })
   }
   // After an unfinished `change-ip`, a host may have its old or its new address, so `reachAlso` supplies both.
   return withSession({ command: 'start', reachAlso: recordedMovingHosts }, options, work)
+}
+
+/** The ways to a quorum if held members are missing for it. */
+function adviceWithHolds(
+  cluster: Cluster,
+  observed: ObservedState,
+  targets: ReadonlySet<NodeName>,
+  ifLost: readonly string[],
+): string[] {
+  const { names, line } = startAdvice(cluster, observed)
+  const unreached = cluster.nodes.map(({ name }) => name).filter((name) => reached(observed, name) === undefined)
+  return [
+    ...(unreached.length === 0 ? [] : [`switch on or repair the hosts of ${unreached.join(', ')}`]),
+    ...(names.every((name) => targets.has(name))
+      ? []
+      : [`start more members together, which ends their holds: ${line}`]),
+    ...new Set(ifLost),
+  ]
 }
 
 /**

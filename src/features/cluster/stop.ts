@@ -1,4 +1,5 @@
-import { DeployError, exitCode, refusedError, withFacts, type ExitCode } from '#base/errors.ts'
+import { DeployError, exitCode, refusedError, usageError, withFacts, type ExitCode } from '#base/errors.ts'
+import { administratorAtHost } from '#base/own-user.ts'
 import { suggest } from '#base/suggest.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Problem } from '#engine/problem.ts'
@@ -6,6 +7,7 @@ import { refuse, refuseUnlessAllowed } from '#engine/refuse.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { observeAfterElection } from '#observe/after-election.ts'
 import { checkForeignTraces } from '#observe/foreign/traces.ts'
+import { holdsIn, maxReasonLength, type Hold } from '#observe/holds.ts'
 import { identityProblems, targetProblems } from '#observe/identity.ts'
 import { hasQuorum } from '#observe/members.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
@@ -20,6 +22,7 @@ import { checkRejoin } from '#preflight/quorum/rejoin.ts'
 import { refusalsOfFullStop } from '#preflight/quorum/stop-checks.ts'
 import { confirmedOr, notConfirmed } from '#session/confirm.ts'
 import { unreachableNames } from '#session/connect.ts'
+import { changingHolds } from '#session/holds.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { applyStages } from '#session/stages/apply.ts'
@@ -29,11 +32,12 @@ import { arithmeticOfAll, arithmeticWithout, runs } from '#steps/stop.ts'
 
 /**
  * Stops all members, or those of `--on`. Asks first if the cluster would stop serving, unless `--allow-downtime` is
- * set.
+ * set. With `--hold`, they stay stopped until `start --on` names them.
  */
-export function stop(options: ChangeOptions): Promise<ExitCode> {
+export function stop(options: ChangeOptions & { hold?: string }): Promise<ExitCode> {
   return withSession({ command: 'stop' }, options, async (session) => {
     const { cluster, on, emit, connections } = session
+    const hold = options.hold === undefined ? undefined : newHold(options.hold, on)
     const targets = on ?? new Set(cluster.nodes.map(({ name }) => name))
     const observed = await observeAfterElection(session)
     // Members that etcd has and the inventory lacks. This command cannot stop them.
@@ -52,18 +56,38 @@ export function stop(options: ChangeOptions): Promise<ExitCode> {
     // The run notes each member that it takes down in `restarted`. Give it a separate set, so that the summary does not
     // report these members as restarted.
     const stopping = { ...session, on: targets, restarted: new Set<string>(), wantsLeaderBack: undefined }
-    await applyStages(stopping, { stages: playbook({ whole: stopsAllMembers }).stages, provider }, options)
+    const { stages } = playbook({ whole: stopsAllMembers, hold })
+    const run = () => applyStages(stopping, { stages, provider }, options)
+    const { observed: after } = await (hold === undefined ? run() : changingHolds(session, run))
+    const holds = holdsIn(cluster, after)
     if (on === undefined) for (const member of unlisted) warnStillRunning(session, observed, member)
-    const unreachableTargets = unreachableNames(connections).filter((name) => targets.has(name))
-    const stopped = [...targets].filter((name) => !unreachableTargets.includes(name)).join(', ')
+    const unreachableTargets = unreachableNames(connections).filter((name) => targets.has(name) && !holds.has(name))
+    const stopped = [...targets].filter((name) => !unreachableTargets.includes(name) && !holds.has(name)).join(', ')
+    const held = [...targets].filter((name) => holds.has(name))
     const until = `stopped until ${suggest`start`}, ${suggest`up`} or the next boot`
-    emit({ type: 'note', message: `${stopped}: ${session.changed.size === 0 ? 'already stopped' : until}` })
+    if (stopped !== '')
+      emit({ type: 'note', message: `${stopped}: ${session.changed.size === 0 ? 'already stopped' : until}` })
+    if (held.length > 0)
+      emit({ type: 'note', message: `${held.join(', ')}: held until ${suggest`start --on ${held.join(',')}`}` })
     if (unreachableTargets.length === 0) return exitCode.done
     throw new DeployError({
-      message: `could not reach ${unreachableTargets.join(', ')}: members may still run there`,
-      next: `once they answer, run ${suggest`stop`} again`,
+      message: `could not reach ${unreachableTargets.join(', ')}: members may still run there${hold ? ', and are not held' : ''}`,
+      next: `once they answer, run ${hold ? 'the same command' : suggest`stop`} again`,
     })
   })
+}
+
+function newHold(typedReason: string, on: Session['on']): Hold {
+  if (on === undefined)
+    throw usageError('--hold needs --on', `name the members to hold: ${suggest`stop --on NODES --hold REASON`}`)
+  const reason = typedReason.trim()
+  // A reason that looks like an option means that the user has forgotten it, as in `--hold --yes`.
+  if (reason === '' || reason.startsWith('-') || reason.length > maxReasonLength || /[\p{C}\p{Zl}\p{Zp}]/u.test(reason))
+    throw usageError(
+      `--hold needs a reason: one line of at most ${maxReasonLength} visible characters, without a leading dash`,
+      `for example: ${suggest`stop --on ${[...on].join(',')} --hold ${'new disk, back on Monday'}`}`,
+    )
+  return { by: administratorAtHost(), since: new Date().toISOString().replace(/\.\d+/, ''), reason }
 }
 
 /** Checks the quorum for all members together. Otherwise the first one would be stopped and the second one refused. */

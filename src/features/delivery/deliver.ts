@@ -5,6 +5,8 @@ import { hostOf } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Delivery } from '#inventory/model.ts'
+import { holdsIn } from '#observe/holds.ts'
+import { observeHosts } from '#observe/hosts.ts'
 import { newestClientLeaf } from '#pki/client-files.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { machineContext } from '#session/machines.ts'
@@ -54,7 +56,11 @@ export async function deliverCertificates(
   /** Whether `--allow-undelivered` names the machine. */
   const isExcused = ({ host }: { host: string | undefined }): boolean =>
     excusedMachines(session.cluster, options).includes(host ?? '')
-  const { unread, failures, notReloaded } = await withMachines(context, issued, async (readings, connections) => {
+  const {
+    unread: allUnread,
+    failures,
+    notReloaded,
+  } = await withMachines(context, issued, async (readings, connections) => {
     const plan = compareDeliveries(readings, store)
     const errors = [...plan.refused]
     const skippedReloads = new Set<string>()
@@ -75,6 +81,7 @@ export async function deliverCertificates(
     errors.push(...(await recordCommands({ ...contextOf(session), connections }, plan.unrecorded)))
     return { unread: plan.unread, failures: errors, notReloaded: skippedReloads }
   })
+  const unread = await withoutHeldHosts(session, allUnread)
   // If `failsOn` is 'failures', a machine that could not be read is only a warning, unless its host key was refused.
   const isFatal = (error: DeployError): boolean =>
     failsOn === 'failures' ? failures.includes(error) || error.exitCode === exitCode.refused : failsOn === 'all'
@@ -85,6 +92,13 @@ export async function deliverCertificates(
   // Name the command for a retry, as repeating `rotate-certs` would replace all certificates a second time.
   for (const { next } of fatal) next.push(`the members are not affected; to deliver again: ${again}`)
   throw combineErrors(fatal, `${fatal.length} deliveries of client certificates failed`)
+}
+
+/** The host of a held member may be switched off. Its clients get their files when the hold ends. */
+async function withoutHeldHosts(session: Session, unread: readonly DeployError[]): Promise<readonly DeployError[]> {
+  if (!unread.some(({ host }) => session.cluster.nodes.some(({ name }) => name === host))) return unread
+  const holds = holdsIn(session.cluster, await observeHosts(session))
+  return unread.filter(({ host = '' }) => !holds.has(host))
 }
 
 /**

@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { followsLifetime } from '#observe/follows-lifetime.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { markedLine } from '#ui/marked-line.ts'
@@ -37,7 +38,9 @@ export const deliveriesSection: StatusSection<Json, UnjudgedDelivery[] | undefin
   readMachines: async (context) =>
     hasDeliveries(context.cluster) ? (await import('./read-status.ts')).deliveriesStatus(context) : undefined,
   evaluate(facts, statuses) {
-    const deliveries = statuses?.map(({ dueByLifetime = false, ...each }) =>
+    // The host of a held member may be switched off.
+    const expected = statuses?.filter(({ host, notSeen }) => notSeen === null || !hiddenHold(facts.observed, host))
+    const deliveries = expected?.map(({ dueByLifetime = false, ...each }) =>
       followsLifetime(facts) ? { ...each, due: dueByLifetime } : each,
     )
     return { json: deliveries === undefined ? {} : { deliveries } }

@@ -1,6 +1,7 @@
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { isInItsTurn, phaseOf } from './marks.ts'
@@ -12,6 +13,7 @@ import { isInItsTurn, phaseOf } from './marks.ts'
 export function checkAllHealthy({ nodes }: Cluster, observed: ObservedState): Problem[] {
   const unhealthy = nodes
     .map(({ name }) => name)
+    .filter((name) => hiddenHold(observed, name) === undefined)
     .filter((name) => !isHealthy(reached(observed, name)) || phaseOf(observed, name) === 'shutting-down')
   const missing = unhealthy.filter((name) => !isInItsTurn(observed, name))
   // With two members, stopping one for its maintenance makes the other unhealthy too, which is expected.

@@ -4,6 +4,7 @@ import type { EtcdChange } from '#desired/state.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Probe } from '#engine/playbook.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import { stopOrderOf } from '#observe/members.ts'
 import { answerOf, playbookProbe } from '#observe/probe/answers.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -44,13 +45,14 @@ export function isInItsTurn(observed: ObservedState, name: NodeName): boolean {
   return phaseOf(observed, name).startsWith('must-')
 }
 
-/** The hosts that are not done, in this order: one that an earlier run has begun, the followers, the leader. */
+/** The hosts that are neither done nor held, in this order: one that an earlier run has begun, the followers, the leader. */
 export function remainingHosts({ on: selectedNodes }: Pick<RollingJob, 'on'>, observed: ObservedState): NodeName[] {
   const ranks = new Map(
     reachedHosts(observed).map(([name, host]) => [name, isInItsTurn(observed, name) ? -1 : stopOrderOf(host)]),
   )
   return [...observed.hosts.keys()]
     .filter((name) => selectedNodes?.includes(name) !== false && phaseOf(observed, name) !== 'done')
+    .filter((name) => hiddenHold(observed, name) === undefined)
     .toSorted((a, b) => (ranks.get(a) ?? 0) - (ranks.get(b) ?? 0))
 }
 

@@ -5,6 +5,7 @@ import { usageError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { finishCommand, type OperationRecord } from '#engine/operation.ts'
 import { refusal, type Problem } from '#engine/problem.ts'
+import { holdsIn, MemberHeld } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { abortLine } from '#preflight/unfinished.ts'
 import type { RecordVerdict } from '#session/operation/host-records.ts'
@@ -73,12 +74,16 @@ function decide(
     return undefined
   }
   const finishLine = continueCommand()
+  const holds = holdsIn(cluster, observed)
   const record =
     resumedRecord ??
     beginOperation({ name: operationName, args: { id: randomUUID(), ...requestedJob }, finish: finishLine }, suspended)
   return {
     record,
-    check: async () => (resumedRecord === undefined || cancels ? [] : checkSameJob(resumedRecord, requestedJob)),
+    check: async () => {
+      if (resumedRecord !== undefined) return cancels ? [] : checkSameJob(resumedRecord, requestedJob)
+      return [...holds].flatMap(([name, hold]) => (session.on?.has(name) ? { error: new MemberHeld(name, hold) } : []))
+    },
     ask: async () => {
       warnOfDependents(session, recordedJob(record).on ?? [...observed.hosts.keys()], observed)
       // A reboot also stops the members of other clusters on the same hosts, so ask before the run begins.
@@ -89,7 +94,8 @@ function decide(
       try {
         // The interrupted run may have left a host in the middle of its reboot.
         if (resumedRecord !== undefined && !cancels && recordedJob(resumedRecord).reboot !== 'never')
-          for (const node of cluster.nodes) await awaitHost({ session, record, reconnect }, node)
+          for (const node of cluster.nodes.filter(({ name }) => !holds.has(name)))
+            await awaitHost({ session, record, reconnect }, node)
         // A "turn" is the work on one host, from the stop of its member to its start.
         await LockedHosts.during(session, (hosts) =>
           (cancels ? cancelTurns : takeTurns)({ hosts, locatedRecord, options, reconnect }),

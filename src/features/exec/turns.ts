@@ -6,6 +6,7 @@ import { observeWith } from '#engine/observe.ts'
 import { refuse } from '#engine/refuse.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { stateOfMember } from '#observe/member-state.ts'
 import { hasQuorum, memberArguments } from '#observe/members.ts'
 import { apartText } from '#observe/partitions.ts'
@@ -143,7 +144,7 @@ async function afterFailure(run: Rolling, node: Node, before: ObservedState): Pr
   restarted.add(node.name)
   const observed = await observeAll(run)
   const untouched = reachedHosts(observed).filter(([name]) => ['waits', 'must-run'].includes(phaseOf(observed, name)))
-  if (untouched.length === cluster.nodes.length) await endOperation(run, observed)
+  if (untouched.length === cluster.nodes.length - holdsIn(cluster, observed).size) await endOperation(run, observed)
 }
 
 /** Refuses if the member's data now belongs to another cluster, as the user's command may have changed that data. */
@@ -188,7 +189,7 @@ async function observeSettled(run: Rolling): Promise<ObservedState> {
     )
     if (
       checkAllHealthy(cluster, observed).length === 0 ||
-      expectedBack.length < cluster.nodes.length ||
+      expectedBack.length < cluster.nodes.length - holdsIn(cluster, observed).size ||
       Date.now() > untilMs
     )
       return observed

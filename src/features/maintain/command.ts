@@ -6,6 +6,7 @@ import { deliver } from '#features/delivery/api.ts'
 import { defragmentUnused } from '#features/space/api.ts'
 import { currentStatus, type ClusterStatus } from '#features/status/api.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { appliedCluster, describeSame } from '#session/applied.ts'
 import { liveRun } from '#session/live-run.ts'
@@ -110,7 +111,8 @@ async function maintainCluster(
 
   const recordRun = async (result: LastRun['result']): Promise<void> => {
     const run = { result, everyS: options.every, isByHand: process.stdin.isTTY }
-    const unwrittenHosts = await writeLastRun(session, nextRecord(newestRecord(cluster, before.observed), run))
+    const failedHosts = await writeLastRun(session, nextRecord(newestRecord(cluster, before.observed), run))
+    const unwrittenHosts = failedHosts.filter((host) => hiddenHold(before.observed, host) === undefined)
     if (unwrittenHosts.length > 0)
       emit({ type: 'warning', host: unwrittenHosts.join(', '), message: 'this run could not be recorded' })
   }

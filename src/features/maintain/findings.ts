@@ -64,8 +64,10 @@ function statusFindings({ status, sections, left: skippedWork, isByHand }: Maint
   const warnings = status.warnings.filter(
     ({ code = '', severity }) => severity !== 'note' && !resolvedByThisRun.has(code),
   )
+  // A hold needs a person only if the quorum needs its member.
+  const members = status.members.filter(({ health }) => health !== 'held' || status.quorum.survives < 0)
   // Report nothing if `status` would succeed without the parts that do not concern this run.
-  const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), skippedWork), warnings }
+  const remaining = { ...withoutDueDeliveries(withoutUncheckedPasswords(status), skippedWork), warnings, members }
   if (exitCodeFor(remaining, sections) === 0) return []
   return [
     ...fromLines(problemLines(remaining, noColors, sections)),

@@ -1,6 +1,7 @@
 import { combineErrors, DeployError } from '#base/errors.ts'
 import { allSignedBy } from '#features/certificates/api.ts'
 import type { CurrentStatus } from '#features/status/api.ts'
+import { MemberHeld } from '#observe/holds.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { refuseUnwritablePki } from '#pki/writable.ts'
 import type { Session } from '#session/session.ts'
@@ -15,7 +16,7 @@ export async function proveAccess(
   { status, observed }: CurrentStatus,
 ): Promise<void> {
   const hostErrors = [...observed.hosts].flatMap(([host, hostState]) => {
-    if (hostState.kind !== 'unreachable') return []
+    if (hostState.kind !== 'unreachable' || hostState.error instanceof MemberHeld) return []
     return hostState.error instanceof DeployError
       ? hostState.error
       : new DeployError({ host, message: hostState.error.message })

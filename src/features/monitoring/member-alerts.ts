@@ -34,6 +34,8 @@ function findOutWhy(): string {
 function quorumAlerts(cluster: Cluster): Alert[] {
   const { of } = queriesOf(cluster)
   const unreached = `sum by (etcd_cluster, job, To) (rate(${of('etcd_network_peer_sent_failures_total')}[2m])) > 0.01`
+  // A held member is down on purpose. It still counts for the alerts about the quorum.
+  const held = of('etcd_deploy_member_held')
   return [
     {
       name: 'etcdMembersDown',
@@ -41,9 +43,9 @@ function quorumAlerts(cluster: Cluster): Alert[] {
       next: findTheCause(),
       // Each restart causes failures, which stay in the rate for two minutes. A rolling restart thus looks like one
       // long outage, so wait 20 minutes.
-      warning: [overall('count', unreached), '20m'],
+      warning: [overall('count', `${unreached} unless on (To) ${copyLabel(held, 'member_id', 'To')}`), '20m'],
       // With the intervals of scrapes and evaluations, this fires within five minutes.
-      critical: [overall('count', `${of('up')} == 0`), '3m'],
+      critical: [overall('count', `${of('up')} == 0 unless on (member) ${held}`), '3m'],
     },
     {
       name: 'etcdInsufficientMembers',

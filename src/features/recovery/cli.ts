@@ -25,7 +25,10 @@ export function addRecover(root: Command, setExitCode: (code: ExitCode) => void)
   withHostOptions(recover, examples)
     .description('after permanent quorum loss: form a new cluster from the newest data that is left')
     .option('--abort', abort)
-    .option('--gone <nodes>', 'confirm that these hosts are dead and cannot start again (names, separated by commas)')
+    .option(
+      '--gone <nodes>',
+      'confirm that these hosts are dead and cannot start again (names or zones, separated by commas)',
+    )
     .option('--from <source>', 'use this node, backup, snapshot file or directory of copies instead of the newest data')
     .option('--cluster-id <id>', 'with a directory in --from: choose the cluster, if there are copies of several')
     .option('--no-journal', noJournalHelp)
@@ -76,7 +79,10 @@ export function addSnapshotRestore(root: Command, setExitCode: (code: ExitCode) 
     .option('--revision <number>', revisionHelp)
     .option('--no-journal', noJournalHelp)
     .option('--cluster-id <id>', 'without a file or name: choose the cluster, if there are backups of several')
-    .option('--gone <nodes>', 'confirm that these hosts are dead and cannot start again (names, separated by commas)')
+    .option(
+      '--gone <nodes>',
+      'confirm that these hosts are dead and cannot start again (names or zones, separated by commas)',
+    )
     .option('--skip-hash-check', skipHashCheck)
     .option('--allow-old-auth', allowOldAuth)
     .option('--allow-old-locks', allowOldLocks)

@@ -7,6 +7,7 @@ import { saveJournal } from '#features/journal/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { retentionAdvice, observeCompactor, type Compactor } from '#observe/data/compactor.ts'
 import { isStopped, wouldRaiseAlarm } from '#observe/data/stored-database.ts'
+import { withoutHeld } from '#observe/holds.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { confirmQuorumImpact, notConfirmed } from '#session/confirm.ts'
 import { besideOperation } from '#session/operation/beside.ts'
@@ -136,9 +137,11 @@ async function prepareChange(session: Session, observed: ObservedState): Promise
 /**
  * Lists the stopped members that may be started briefly. Returns none if an unfinished operation may have stopped them.
  */
-function startableMembers({ before, change }: Reclaiming): string[] {
+function startableMembers({ session, before, change }: Reclaiming): string[] {
   if ([change.operation ?? []].flat().some((name) => name === 'upgrade' || name === 'exec --rolling')) return []
-  return reachedHosts(before).flatMap(([name, hostState]) => (isStopped(hostState) ? [name] : []))
+  return reachedHosts(withoutHeld(session.cluster, before)).flatMap(([name, hostState]) =>
+    isStopped(hostState) ? [name] : [],
+  )
 }
 
 /** Asks the user to confirm the compaction. Returns the revision to compact to, which is the newest one. */

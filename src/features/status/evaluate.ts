@@ -6,6 +6,7 @@ import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { alarmStatus, clusterAlarms } from '#observe/cluster-alarms.ts'
 import { hasMemberData } from '#observe/data/member-data.ts'
 import { ownershipOf } from '#observe/foreign/ownership.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import { memberCertificates } from '#observe/member-certificates.ts'
 import { failedLinks } from '#observe/network/failed-links.ts'
 import { reached, reachedHosts, type ReachedHost } from '#observe/state.ts'
@@ -13,6 +14,7 @@ import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judgeHealth, countsForQuorum, type HealthVerdict } from './health.ts'
+import { isAboutHeld, verdictWithHold } from './holds.ts'
 import { brokenLinks, isNameProblem, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
@@ -28,7 +30,9 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
   const perMember = memberReadings(reading)
   const judged = perMember.map((member) => ({
     member,
-    verdict: isSetUpByHand(cluster, member) ? setUpByHandVerdict : judgeHealth(member),
+    verdict: isSetUpByHand(cluster, member)
+      ? setUpByHandVerdict
+      : verdictWithHold(reading, member.name, judgeHealth(member)),
   }))
   const clusterWide = {
     index: leaderIndex(perMember),
@@ -58,7 +62,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     ...reading.warnings,
     ...(loginProblems.length === 0 ? unreadAlarms(reading, members) : []),
     ...parts.flatMap((part) => part.warnings ?? []),
-  ]
+  ].filter((warning) => !isAboutHeld(reading.observed, warning))
   const { voters, quorum } = quorumStatus(judged, [...reportedLinks, ...downLinks], reading.recordedVoters)
   const zones = zonesStatus(reading, voters, members)
   // `reading.asked` is what one healthy member has answered about the whole cluster.
@@ -97,7 +101,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
  * Warns if the alarms could not be read although all members are healthy. An unhealthy member already explains that.
  */
 function unreadAlarms({ asked }: StatusReading, members: readonly MemberStatus[]): StatusWarning[] {
-  if (asked?.alarms !== undefined || members.some(({ health }) => health !== 'healthy')) return []
+  if (asked?.alarms !== undefined || members.some(({ health }) => health !== 'healthy' && health !== 'held')) return []
   const message = "etcd's alarms could not be read, so it is unknown whether the cluster accepts writes"
   return [
     {
@@ -129,6 +133,7 @@ function adviceOf(status: Omit<ClusterStatus, 'exitCode'>, sections: readonly St
 /** Whether any host has a member of this cluster. An unreachable host counts if `pki/` records its member. */
 function isDeployed({ cluster, observed, recordedVoters = [] }: StatusReading): boolean {
   if (recordedVoters.some((name) => observed.hosts.get(name)?.kind === 'unreachable')) return true
+  if (cluster.nodes.some(({ name }) => hiddenHold(observed, name) !== undefined)) return true
   return reachedHosts(observed).some(
     ([host, hostState]) =>
       !hasForeignUnit(cluster, hostState) &&
@@ -169,6 +174,7 @@ function memberStatus(
 ): MemberStatus {
   const { cluster, now } = reading
   const { name } = member
+  const held = hiddenHold(reading.observed, name)
   return {
     name,
     id: member.entry?.id ?? member.status?.memberId ?? null,
@@ -176,7 +182,8 @@ function memberStatus(
     ...(member.node?.zone !== undefined && { zone: member.node.zone }),
     role: roleOf(member, term),
     ...verdict,
-    hostReached: member.host !== undefined,
+    hostReached: member.host !== undefined || held?.hostState?.kind === 'reached',
+    ...(held && { hold: held.hold }),
     ...(member.hasDeletedData && { dataDeleted: true as const }),
     version: member.status?.version ?? member.metrics?.version ?? null,
     db: database(member),
@@ -264,27 +271,36 @@ function numberOrNull(value: bigint | undefined): number | null {
 }
 
 /**
- * Returns 1 if something is broken, and 4 if it only needs attention, such as an unfinished operation or drift (the
- * hosts differ from the inventory).
+ * Returns 1 if something is broken, and 4 if it only needs attention, such as a hold, an unfinished operation or drift
+ * (the hosts differ from the inventory).
  */
 export function exitCodeFor(
   status: Omit<ClusterStatus, 'exitCode'>,
   sections: readonly StatusSection[],
 ): ClusterStatus['exitCode'] {
-  const { members, alarms, quorum, brokenLinks, drift, operation } = status
+  const { alarms, quorum, brokenLinks, drift, operation } = status
+  const members = status.members.filter(({ health }) => health !== 'held')
   const broken =
     quorum.survives < 0 ||
     members.some(({ health, hostReached, inInventory }) => health !== 'healthy' || (inInventory && !hostReached)) ||
     members.some(({ dataDeleted }) => dataDeleted === true) ||
     brokenLinks.length > 0 ||
     status.warnings.some(({ severity }) => severity === 'error') ||
-    (status.integrity?.verdict ?? 'equal') !== 'equal' ||
+    hasUnequalData(status) ||
     (alarms?.length ?? 0) > 0
   if (broken) return 1
   if (sections.some((section) => section.needsAttention(status))) return 4
   if (status.warnings.some(({ severity }) => severity === 'attention')) return 4
   const differs = drift.changes.length > 0 || drift.refused.length > 0
-  return differs || operation !== null ? 4 : 0
+  const isAnyHeld = members.length < status.members.length
+  return differs || isAnyHeld || operation !== null ? 4 : 0
+}
+
+/** The data of a held member cannot be compared, which is no failure. */
+function hasUnequalData({ integrity, members }: Pick<ClusterStatus, 'integrity' | 'members'>): boolean {
+  if (integrity?.verdict !== 'incomplete') return (integrity?.verdict ?? 'equal') !== 'equal'
+  const isHeld = (name: string): boolean => members.some((member) => member.name === name && member.health === 'held')
+  return integrity.members.some(({ name, hash }) => hash === null && !isHeld(name))
 }
 
 function database({ status, metrics, host }: MemberReading): MemberStatus['db'] {

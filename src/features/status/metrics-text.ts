@@ -39,6 +39,14 @@ const ownMetrics: readonly Metric<ClusterStatus>[] = [
         ? []
         : ['NOSPACE', 'CORRUPT'].map((alarm) => [{ alarm }, Number(alarms.some(({ kind }) => kind === alarm))]),
   },
+  {
+    name: 'etcd_deploy_member_held',
+    help: '1 while a person keeps the member stopped with stop --hold.',
+    samples: ({ members }) =>
+      members.flatMap(({ name, id, hold }): MetricSample[] =>
+        hold ? [[{ member: name, member_id: id ?? '' }, 1]] : [],
+      ),
+  },
   zoneMetric('survives_loss', '1 if the cluster, as it is now, keeps its quorum without the zone.', 'survivesLoss'),
   zoneMetric('placement_survives_loss', '1 if it would with all voters healthy.', 'placementSurvivesLoss'),
   zoneMetric('unreachable', '1 if no host of the zone can be reached.', 'unreachable'),

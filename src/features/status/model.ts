@@ -7,6 +7,7 @@ import type { DeliveryStatus } from '#features/delivery/api.ts'
 import type { JournalStatus } from '#features/journal/api.ts'
 import type { MaintenanceStatus } from '#features/maintain/api.ts'
 import type { AlarmStatus, ClusterAlarm } from '#observe/cluster-alarms.ts'
+import type { Hold } from '#observe/holds.ts'
 import type { Integrity } from '#observe/integrity/compare-hashes.ts'
 import type { CertificateStatus } from '#observe/member-certificates.ts'
 import type { Severity } from '#session/status-section.ts'
@@ -125,7 +126,7 @@ export interface ZoneStatus extends Suggesting {
   placementSurvivesLoss: boolean
   /** Present if it is the inventory's `leaderZone`. */
   wantsLeader?: true
-  /** None of its hosts can be reached. */
+  /** None of its hosts can be reached, and none is held. */
   unreachable: boolean
   /** What to do if it is unreachable. */
   next: string[]
@@ -145,6 +146,8 @@ export interface MemberStatus extends Suggesting {
   /** What to do if its host is unreachable. */
   next: readonly string[]
   hostReached: boolean
+  /** Present from `stop --hold` until `start --on`: who keeps it stopped, since when and why. */
+  hold?: Hold
   /** Present if it runs on files that were deleted, so that it could not start again. */
   dataDeleted?: true
   version: string | null
@@ -164,9 +167,10 @@ export interface MemberStatus extends Suggesting {
 /**
  * `healthy`: serves reads and writes. `alarm`: counts for the quorum, but its alarm stops writes. `unhealthy`: runs,
  * but does not serve. `starting`: waits for its peers. `stopped`: does not run. `unreachable`: answers neither on its
- * host nor to another member. `absent`: in the inventory, but not a member of the cluster.
+ * host nor to another member. `absent`: in the inventory, but not a member of the cluster. `held`: a person
+ * keeps it stopped.
  */
-export type Health = 'healthy' | 'alarm' | 'unhealthy' | 'starting' | 'stopped' | 'unreachable' | 'absent'
+export type Health = 'healthy' | 'alarm' | 'unhealthy' | 'starting' | 'stopped' | 'unreachable' | 'absent' | 'held'
 
 export interface BrokenLink {
   from: string

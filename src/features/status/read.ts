@@ -11,6 +11,7 @@ import { clientUrls } from '#inventory/network/urls.ts'
 import { activeAlarms } from '#observe/active-alarms.ts'
 import { askCluster, memberToAsk, type ClusterAnswers } from '#observe/ask-cluster.ts'
 import { membersWithoutQuorum } from '#observe/data/known-members.ts'
+import { holdsIn, withoutHeld } from '#observe/holds.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { logFileOf } from '#observe/member-log.ts'
@@ -88,8 +89,14 @@ export async function readStatus(
     const connections = new Map([...session.connections].filter(([host]) => nodes.some(({ name }) => name === host)))
     return readStatus({ ...session, connections, cluster: { ...session.cluster, nodes } }, async () => machineReadings)
   }
-  const context = { ...session, cluster }
-  const { unfinished, observed, provider, progress } = await duringOperation(context, firstObserved, {
+  // People work on the hosts of held members, so nothing that is found there is a problem.
+  const holds = holdsIn(cluster, firstObserved)
+  const context = {
+    ...session,
+    cluster,
+    connections: new Map([...session.connections].filter(([host]) => !holds.has(host))),
+  }
+  const { unfinished, observed, provider, progress } = await duringOperation({ ...session, cluster }, firstObserved, {
     operation: localRecord,
     pki,
   })
@@ -211,7 +218,8 @@ async function duringOperation(
   const known = unfinished === undefined ? undefined : await knownOperation(unfinished)
   // The stage of an operation may depend on data that only its own probes read.
   const probes = known?.running.probes
-  const observed = probes === undefined ? first : await observeHosts({ ...context, testsLinks: true }, probes)
+  const withHeld = probes === undefined ? first : await observeHosts({ ...context, testsLinks: true }, probes)
+  const observed = withoutHeld(cluster, withHeld)
   // `up` ends with restarts that turn on protective etcd settings which members lack, so those count as drift too.
   const change =
     unfinished === undefined ? { turnsOnProtections: true } : { operation: unfinished.name, ...known?.running }

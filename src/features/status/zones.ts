@@ -29,7 +29,7 @@ export function zonesStatus(
     // A zone of nodes that have not joined yet cannot be lost.
     if (loss === undefined) return []
     const own = members.filter((member) => names.includes(member.name))
-    const unreachable = own.every(({ hostReached }) => !hostReached)
+    const unreachable = own.every(({ hostReached, hold }) => !hostReached && hold === undefined)
     return {
       name,
       members: names,

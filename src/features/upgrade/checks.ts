@@ -6,8 +6,10 @@ import { needsDowngrade, needsFreshSnapshots, refuseStep } from '#etcd/releases/
 import { compareVersions, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { v2KeysOf, v2KeysText } from '#observe/data/v2-keys.ts'
+import { holdsIn, withoutHeld } from '#observe/holds.ts'
 import { learners, voters } from '#observe/members.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { checkNoneHeld } from '#preflight/holds.ts'
 import { releaseOf } from './upgrade-path.ts'
 
 /**
@@ -18,7 +20,8 @@ export function checkUpgrade(cluster: Cluster, observed: ObservedState, snapshot
   const versionProblems = checkVersionSteps(cluster, observed, snapshot)
   // The other checks make sense only for a supported version step.
   if (versionProblems.length > 0) return versionProblems
-  return [checkHealth, checkV2Disabled, checkInstalled, checkDiskSpace].flatMap((check) => check(cluster, observed))
+  const checks = [checkHealth, checkV2Disabled, checkInstalled, checkDiskSpace]
+  return checks.flatMap((check) => check(cluster, withoutHeld(cluster, observed)))
 }
 
 /**
@@ -53,7 +56,13 @@ export function checkPath(from: string, to: string, snapshot?: string): Problem[
  * catch up with a leader of another release.
  */
 function checkHealth(cluster: Cluster, observed: ObservedState): Problem[] {
-  const down = voters(cluster, observed).filter(({ health }) => health !== 'healthy')
+  // A held member gets a patch release before it starts. But etcd changes its minor version only with all members.
+  const holds = holdsIn(cluster, observed)
+  const isMinorStep = reachedHosts(observed).some(
+    ([, hostState]) => !sameSeries(releaseOf(cluster, hostState) ?? cluster.version, cluster.version),
+  )
+  if (holds.size > 0 && isMinorStep) return checkNoneHeld(cluster, observed, 'another minor version')
+  const down = voters(cluster, observed).filter(({ name, health }) => health !== 'healthy' && !holds.has(name))
   return [
     ...down.map(({ name }) => ({
       host: name,

@@ -6,6 +6,7 @@ import type { OperationRecord } from '#engine/operation.ts'
 import { needsDowngrade, needsFreshSnapshots } from '#etcd/releases/upgrade-rules.ts'
 import { atLeast, compareVersions, minorSeries, sameSeries } from '#etcd/releases/versions.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { withoutHeld } from '#observe/holds.ts'
 import { pushedVersion } from '#observe/pushed-binaries.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { argumentsReader } from '#session/operation/arguments.ts'
@@ -35,7 +36,10 @@ export interface UpgradePath {
 /** Returns the path to the version in the inventory, or undefined if every member runs it. */
 export function upgradePathTo(cluster: Cluster, observed: ObservedState): UpgradePath | undefined {
   const to = cluster.version
-  const releases = reachedHosts(observed).flatMap(([, hostState]) => releaseOf(cluster, hostState) ?? [])
+  // A held member gets the release before it starts.
+  const releases = reachedHosts(withoutHeld(cluster, observed)).flatMap(
+    ([, hostState]) => releaseOf(cluster, hostState) ?? [],
+  )
   const [from = to] = releases.toSorted(compareVersions)
   if (releases.every((each) => each === to)) return undefined
   const releaseToDowngrade = releases.find((each) => needsDowngrade(each, to))

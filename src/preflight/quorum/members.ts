@@ -4,6 +4,7 @@ import { refusalOn, type Problem } from '#engine/problem.ts'
 import { mayAdd, mayRemove, type QuorumVerdict } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import { isHealthy, memberList, voterName, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
@@ -106,9 +107,11 @@ function checkStopForRemoval(cluster: Cluster, name: NodeName, observed: Observe
 
 /**
  * Whether an unhealthy member may be dead: its host answers and shows it unhealthy, or the host itself may be lost. If
- * the host only refuses the SSH login, the member may be working, so its removal must not be advised.
+ * the host only refuses the SSH login, the member may be working, so its removal must not be advised. Nor must that of a
+ * held member.
  */
 function mayBeDead(cluster: Cluster, voter: string, observed: ObservedState): boolean {
+  if (holdsIn(cluster, observed).has(voter)) return false
   return observed.hosts.get(voter)?.kind !== 'unreachable' || mayBeLost(cluster, voter, observed)
 }
 

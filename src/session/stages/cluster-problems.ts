@@ -1,4 +1,5 @@
 import { suggest } from '#base/suggest.ts'
+import type { OperationRecord } from '#engine/operation.ts'
 import { concerns, noteOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { setAsideAt } from '#observe/data/archived-data.ts'
@@ -16,9 +17,11 @@ import { checkStartQuorum } from '#preflight/quorum/start.ts'
 import { quotaProblems } from '#preflight/quota.ts'
 import { releaseProblems } from '#preflight/releases/problems.ts'
 import { requiredUnitProblems } from '#preflight/required-units.ts'
+import { operationNode, withSuspended } from '#preflight/typed-operation.ts'
 import { checkUnfinished, unfinishedOperation } from '#preflight/unfinished.ts'
 import { writtenProblems } from '#preflight/written-settings.ts'
 import { isPartOfRestore, type ProviderOptions } from './cluster-change.ts'
+import { holdProblems } from './held-hosts.ts'
 
 interface PkiFacts {
   store: PkiStore | undefined
@@ -46,8 +49,9 @@ export function clusterProblems(
   const returned = returnedNodes(cluster, observed, store)
   const currentHosts = new Map([...observed.hosts].filter(([host]) => !returned.some(({ name }) => name === host)))
   const unfinished = unfinishedOperation({ hosts: currentHosts }, recorded)
-  return [
+  const problems = [
     ...checkUnfinished(unfinished, operation, observed),
+    ...holdProblems(cluster, change, observed),
     ...unreachableAsWarnings(
       change,
       observed,
@@ -86,6 +90,21 @@ export function clusterProblems(
     ...(checks.has('whole cluster') && !isFormed ? archivedDataNotes(cluster, change, observed) : []),
     ...(checks.has('release') ? releaseProblems(cluster.version, observed, cluster.auth) : []),
   ]
+  return excusingLeavers(unfinished, observed, problems)
+}
+
+/** A host whose removal is unfinished may be dead, and must not block the replacement of another member. */
+export function excusingLeavers(
+  unfinished: OperationRecord | undefined,
+  observed: ObservedState,
+  problems: readonly Problem[],
+): Problem[] {
+  const silent = withSuspended(unfinished)
+    .flatMap((record) => (record.name === 'member remove' ? (operationNode(record) ?? []) : []))
+    .filter((name) => observed.hosts.get(name)?.kind === 'unreachable')
+  return problems.map((problem) =>
+    silent.includes(problem.error.host ?? '') ? { ...problem, warning: true } : problem,
+  )
 }
 
 /** Drops the host of the member that is being removed, as its state must not affect the others. */

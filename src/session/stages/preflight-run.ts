@@ -1,5 +1,6 @@
 import { observeWith } from '#engine/observe.ts'
 import type { Probe } from '#engine/playbook.ts'
+import type { Problem } from '#engine/problem.ts'
 import { refuse } from '#engine/refuse.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
@@ -7,7 +8,9 @@ import { reached, withHost, type ObservedState } from '#observe/state.ts'
 import { withRenamedData } from '#steps/renamed-data.ts'
 import { contextOf, type Session } from '../session.ts'
 import { withLocks } from '../with-locks.ts'
+import { excusingLeavers } from './cluster-problems.ts'
 import { openProvider, type ProviderRequest, type EtcdProvider } from './etcd-provider.ts'
+import { withoutHeldHosts } from './held-hosts.ts'
 import { singleChange } from './scope.ts'
 import { noInputs } from './step-inputs.ts'
 
@@ -55,13 +58,17 @@ async function checkedProvider(
   const context = { ...contextOf(session), probes }
   // The quorum check for a removal (`leaves`) must know which members reach each other's peer ports. The provider's own
   // probes read that, but the caller's `observed` may lack it.
-  const checkedState =
+  const withHeld =
     observed === undefined
       ? await observeWith(provider, context)
       : change.leaves === undefined
         ? observed
         : await withPeerPorts(session, observed)
-  refuse(session, provider.check(checkedState))
+  const checkedState = withoutHeldHosts(session.cluster, { scope: singleChange, ...change }, withHeld)
+  // The provider knows only the records on the hosts.
+  const localRecord = await session.state.record.read()
+  const check = (state: ObservedState): Problem[] => excusingLeavers(localRecord, state, provider.check(state))
+  refuse(session, check(checkedState))
   // The result is not needed: preparing throws if `pki/` or the members do not match the inventory.
   await provider.prepare(checkedState, { purpose: 'compare' })
   const { joins } = change
@@ -75,7 +82,7 @@ async function checkedProvider(
   )
   refuse(
     session,
-    provider.check(afterRename).filter(({ warning }) => warning !== true),
+    check(afterRename).filter(({ warning }) => warning !== true),
   )
   await provider.prepare(afterRename, { purpose: 'compare' })
   return { provider, checkedState }

@@ -7,6 +7,7 @@ import { differing, putFiles } from '#desired/file.ts'
 import { unwantedKeys } from '#desired/unused-keys.ts'
 import { task } from '#engine/task.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import { revocationListOn } from '#observe/revocation-list.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
@@ -56,7 +57,9 @@ export async function revokeUnusedKeys(
     })
     return false
   }
-  const unreachable = cluster.nodes.filter(({ name }) => hasWork && reached(observed, name) === undefined)
+  // A held member gets the new list before it starts.
+  const holds = holdsIn(cluster, observed)
+  const unreachable = cluster.nodes.filter(({ name }) => hasWork && !reached(observed, name) && !holds.has(name))
   for (const { name } of unreachable)
     emit({
       type: 'warning',

@@ -34,6 +34,8 @@ const journal = (kind: string, values: string): Series => ({
 })
 const up = (...values: string[]): Series =>
   Object.fromEntries(values.map((value, index) => [`up{member="${index}"}`, value]))
+const unreached: Series = { ...up('1'), 'etcd_network_peer_sent_failures_total{To="b"}': '0+60' }
+const held: Series = { 'etcd_deploy_member_held{member="2",member_id="b"}': '1' }
 const verdict = (codes: string): Series => ({ 'etcd_deploy_status_exit_code{}': codes })
 const cron = (time: string, rest = verdict('0')): Series => ({
   'etcd_deploy_status_timestamp_seconds{}': time,
@@ -68,8 +70,9 @@ const unary = ',grpc_type="unary"'
 
 /** The rule, the minute from which it fires, series that cause it, and series that never do. A rate needs one minute more. */
 const cases: [rule: string, minute: number, firing: Series, ...quiet: Series[]][] = [
-  ['etcdMembersDown critical', 3, up('1', '1', '0'), up('1', '1', '1')],
-  ['etcdMembersDown warning', 21, { ...up('1'), 'etcd_network_peer_sent_failures_total{To="b"}': '0+60' }],
+  ['etcdMembersDown critical', 3, up('1', '1', '0'), up('1', '1', '1'), { ...up('1', '1', '0'), ...held }],
+  ['etcdMembersDown critical', 3, { ...up('0', '1', '1'), ...held }],
+  ['etcdMembersDown warning', 21, unreached, { ...unreached, ...held }],
   ['etcdInsufficientMembers critical', 3, up('1', '1', '0', '0'), up('1', '1', '0')],
   ['etcdNoLeader critical', 1, { 'etcd_server_has_leader{}': '0' }, { 'etcd_server_has_leader{}': '1' }],
   [

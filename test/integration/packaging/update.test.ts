@@ -1,11 +1,10 @@
 import { X509Certificate } from 'node:crypto'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import type { PlanJson } from '#features/cluster/plan-text.ts'
-import { canBuildGoClient, startGoClient, type GoClient } from '../../go-client/client.ts'
+import { canBuildGoClient } from '../../go-client/client.ts'
 import { expectUnharmed } from '../../instruments/expect-unharmed.ts'
 import { startRecorder } from '../../instruments/recorder.ts'
 import { buildReleasedProgram, hasReleasedCommits, releases } from '../../instruments/released-program.ts'
@@ -20,6 +19,7 @@ import { expectNoLoss, installPair, instances, pairDelivery, pairHosts, startPai
 import { allProtections, runningProtections } from '../support/protections.ts'
 import { eventText, expectDone, notesOf, problemsOf, stoppedMembers, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site, type SiteOptions } from '../support/site.ts'
+import { startGo } from '../support/start-go.ts'
 
 describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_000 }, () => {
   let released: string
@@ -110,18 +110,3 @@ describe.runIf(await hasReleasedCommits())('a cluster of 1.4.0', { timeout: 900_
 })
 
 /** Starts a client with leases, locks and watches, and waits until its requests are answered. */
-async function startGo(site: Site): Promise<GoClient> {
-  const { endpoints, tls } = await loadClients(site)
-  const files = Object.entries(tls ?? {}).map(([name, pem]): [string, string] => {
-    const path = join(site.folder, `go-${name}.pem`)
-    writeFileSync(path, String(pem), { mode: 0o600 })
-    return [name, path]
-  })
-  const urls = endpoints.map(({ url }) => url).join(',')
-  const client = await startGoClient({ endpoints: urls, ...Object.fromEntries(files), ttl: 15, rate: 10 })
-  onTestFinished(() => client.stop())
-  await expect
-    .poll(() => client.events.filter(({ what }) => what === 'answered').length, { timeout: 60_000 })
-    .toBeGreaterThan(20)
-  return client
-}

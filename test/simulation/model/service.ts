@@ -32,9 +32,15 @@ export function unitPath(service: string): string {
   return `/etc/systemd/system/${service}.service`
 }
 
+export function holdPath(service: string): string {
+  return `${unitPath(service)}.d/zz-etcd-deploy-hold.conf`
+}
+
 /** Like `systemctl --no-block start`. `added`: the variables of a drop-in. */
 export function startUnit(scene: Scene, machine: Machine, unit: string, added?: Process['environment']): void {
   if (machine.process?.unit === unit) return
+  // systemd skips a unit whose condition fails, so a command would wait in vain.
+  if (machine.files.has(holdPath(unit))) return scene.onHarm('tries to start a held member')
   if (isKnownWithoutData(scene.world, machine, unit)) scene.onHarm('starts a known member without its data')
   const message = launch(scene, machine, unit, added)
   machine.crash = message === undefined ? undefined : { unit, message }

@@ -130,6 +130,8 @@ export interface User {
   /** How many of them were followed by `--continue`. */
   pausesPassed: number
   removedNodes: string[]
+  /** The nodes after the first one of a `member remove` that names several. */
+  laterRemovals?: string[]
   /** The keys whose loss a question has counted, and the user has accepted. */
   keysGivenUp: string[]
   /** The user has tried to cancel or reverse the operation. */

@@ -26,6 +26,13 @@ export const changingFiles: Models = {
   'features/exec/write-mark.sh': ({ machine, args: [path = '', ...mark] }) => writeFile(machine, path, mark.join(' ')),
   'features/exec/read-mark.sh': ({ machine, args: [path, id] }) => textOf(machine, path).split(`${id} `)[1],
   'rm -f -- "$1" "$1.new"': removeAll,
+  'steps/hold-member.sh': (call) => {
+    const [path = '', text = ''] = call.args.splice(0, 2)
+    writeFile(call.machine, path, text)
+    call.mayBeCut()
+  },
+  'steps/end-hold.sh': ({ machine, args: [path = ''] }) => remove(machine, dirname(path)),
+  'steps/record-holds.sh': ({ machine, args: [path = '', text] }) => writeFile(machine, path, `${text}\n`),
   'steps/make-accounts.sh': ({ machine }) => void (machine.hasAccounts = true),
   'steps/make-directories.sh': makeDirectories,
   'steps/prove-directories.sh': (call) => {

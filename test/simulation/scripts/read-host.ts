@@ -1,6 +1,6 @@
 import { encodeProtobuf } from '#etcd/kv/protobuf.ts'
 import { entriesOf, releaseOf, textOf } from '../model/files.ts'
-import { unitPath } from '../model/service.ts'
+import { holdPath, unitPath } from '../model/service.ts'
 import type { Machine } from '../model/world.ts'
 import { linesOf, type Call } from './call.ts'
 
@@ -31,6 +31,10 @@ export function readHost({ world, machine, args }: Call): string {
     }),
     ...(process && !isOurs && { others: [`.${process.pid} ${process.unit}.service`, `folder ${data}/member`] }),
     log: [machine.data === undefined ? 'none' : isOurs && process.isReady ? '' : logStart(machine)],
+    'drop-ins': existing(holdPath(service)).flatMap((path) => [
+      `file ${path}`,
+      textOf(machine, path).trimEnd().replaceAll(/^/gm, '|'),
+    ]),
     stat: existing(`${hashed} ${known}`).map((path) => {
       const { type, mode = 0, owner, group, text: content = '' } = files.get(path) ?? {}
       return [path, type, mode.toString(8), owner, group, content.length, 1].join('|')

@@ -12,10 +12,12 @@ import {
 import { deliver, refuseUndeliverableIfNeeded, type DeliveryOptions } from '#features/delivery/api.ts'
 import { root } from '#inventory/auth-names.ts'
 import type { Auth } from '#inventory/model.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached } from '#observe/state.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { checkNoneHeld } from '#preflight/holds.ts'
 import { watchClients } from '#session/clients/before.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
@@ -57,6 +59,7 @@ export function authEnable(options: EnableOptions): Promise<ExitCode> {
     const currentAuth = await readAuthOn(session, member)
     const comparison = await compare(auth, currentAuth, store, askingReader(session))
     refuseUnusable(comparison.unusable)
+    if (isPeerIsolationDue(cluster, store)) refuse(session, checkNoneHeld(cluster, observed, 'auth enable'))
     const peerProblems = checkPeerIsolation(cluster, store)
     refuse(session, peerProblems)
     refuseOtherAdmin(session, store)
@@ -180,7 +183,8 @@ function refuseOtherAdmin({ cluster }: Session, store: PkiStore): void {
 
 async function verifyRootLogin(session: Session): Promise<void> {
   const observed = await observeHosts(session)
-  const failing = session.cluster.nodes.filter(({ name }) => !isHealthy(reached(observed, name)))
+  const holds = holdsIn(session.cluster, observed)
+  const failing = session.cluster.nodes.filter(({ name }) => !holds.has(name) && !isHealthy(reached(observed, name)))
   if (failing.length === 0) return
   throw new DeployError({
     message: 'authentication is on, but not every member is healthy',

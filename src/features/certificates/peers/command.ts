@@ -4,6 +4,7 @@ import { refuse } from '#engine/refuse.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { openPeerPort } from '#preflight/certificates/peer-port.ts'
+import { checkNoneHeld } from '#preflight/holds.ts'
 import { confirmRestarts, notConfirmed } from '#session/confirm.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { checkThenAlways } from '#session/prove-then.ts'
@@ -33,6 +34,7 @@ export function isolatePeers(options: ChangeOptions): Promise<ExitCode> {
     // reason.
     const whyStillOpen = isDue ? undefined : openPeerPort(peerPortOf(cluster, before))
     if (whyStillOpen !== undefined) throw refusedError(whyStillOpen)
+    if (isDue) refuse(session, checkNoneHeld(cluster, observed, 'tls isolate-peers'))
     await refuseEarly(session, observed, { recorded: await state.record.read() })
     refuse(session, checkPeerIsolation(cluster, before))
     // If controllers share `pki/` through the hosts, test its passphrase before anything changes.

@@ -4,6 +4,7 @@ import type { Renewal } from '#desired/renewal.ts'
 import type { EtcdStage } from '#desired/state.ts'
 import { deliver, refuseUndeliverableIfNeeded } from '#features/delivery/api.ts'
 import { areAllHealthy } from '#observe/all-healthy.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { daysLeft } from '#pki/reissue.ts'
@@ -97,8 +98,10 @@ export async function finish(
   observed: ObservedState,
   retryCommand?: string,
 ): Promise<void> {
+  // A held member gets its certificates before it starts.
+  const holds = holdsIn(session.cluster, observed)
   const unreached = [...observed.hosts.keys()].filter(
-    (name) => !reached(observed, name) && session.on?.has(name) !== false,
+    (name) => !reached(observed, name) && !holds.has(name) && session.on?.has(name) !== false,
   )
   // The third argument says which failures of the delivery throw. With unreached hosts none does, so that it cannot
   // hide the more important error below.

@@ -10,6 +10,7 @@ import { observeHosts } from '#observe/hosts.ts'
 import { memberList } from '#observe/members.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { sharedCaProblems } from '#preflight/certificates/signer.ts'
+import { checkNoneHeld } from '#preflight/holds.ts'
 import { mayDisruptClients, watchClients } from '#session/clients/before.ts'
 import type { Disruption } from '#session/clients/disruption.ts'
 import { beginPause } from '#session/clients/pause.ts'
@@ -103,6 +104,8 @@ async function decide(
   return {
     record,
     check: async () => {
+      const held = checkNoneHeld(cluster, observed, operationName)
+      if (held.length > 0) return held
       if (resumedRecord === undefined) await session.state.provePassphrase(await session.state.openPkiToSign())
       await refuseEarly({ ...session, cluster }, observed, {
         recorded: resumedRecord,

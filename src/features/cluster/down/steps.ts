@@ -10,6 +10,7 @@ import { otherOwnerOf, formerConfigOf } from '#observe/foreign/ownership.ts'
 import { portInHex } from '#observe/network/peer-connections.ts'
 import { reachedHosts, type ReachedHost } from '#observe/state.ts'
 import { managedWrappers } from '#observe/wrappers.ts'
+import { endHold } from '#steps/holds.ts'
 import { changeEach, memberFolders, stopped, without, type HostChange } from '#steps/host-change.ts'
 import { loginRemoval } from '#steps/login/root-login.ts'
 import { runs } from '#steps/stop.ts'
@@ -78,6 +79,9 @@ export const removeFiles: HostsStep = {
   reservedFor: 'down',
   next: ({ cluster, keepsBinaries = false, keepsSecrets = false, keepsUnitOn = [] }, observed) =>
     changeEach(observed, (hostState, host) => {
+      // The member is gone, and its hold must not keep a later one on this host from starting.
+      const hold = endHold(cluster, hostState)
+      if (hold !== undefined) return hold
       // A restore also uses this step, to remove the old cluster. The new one can use this host's unit and
       // certificates.
       if (keepsUnitOn.includes(host)) return forgetCluster(cluster, hostState)

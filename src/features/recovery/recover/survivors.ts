@@ -18,6 +18,7 @@ import { observeHosts } from '#observe/hosts.ts'
 import { waitsForPeers } from '#observe/members.ts'
 import { withAllPartitions } from '#observe/partitions.ts'
 import { reached, withHost, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { endHoldsForRepair } from '#session/holds.ts'
 import type { Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { hostChange, stopped } from '#steps/host-change.ts'
@@ -39,6 +40,7 @@ export async function stopSurvivors(
   const { cluster } = session
   const doubts = new Map<NodeName, string>()
   const survivors = partition ?? survivorsOf(cluster, before)
+  await endHoldsForRepair(session, before)
   const starts = cluster.nodes.flatMap((node) => {
     const hostState = reached(before, node.name)
     if (hostState === undefined || !survivors.includes(node.name) || hostState.unit.active === 'active') return []

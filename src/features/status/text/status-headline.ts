@@ -42,11 +42,13 @@ function membersText(status: ClusterStatus, colors: Colors): string {
   const { quorum, members, alarms } = status
   const { healthy, voters } = quorum
   const learners = members.filter(({ role }) => role === 'learner').length
+  const held = members.filter(({ health }) => health === 'held').length
   const isAlarmed = (alarms?.length ?? 0) > 0 || members.some(({ health }) => health === 'alarm')
   const all = isAlarmed || members.some(({ dataDeleted }) => dataDeleted === true) ? 'all in quorum' : 'all healthy'
   const counts = [
     countText(voters, learners > 0 ? 'voter' : 'member'),
     healthy === voters ? all : `${healthy} healthy`,
+    ...(held === 0 ? [] : [`${held} held`]),
     ...(learners === 0 ? [] : [countText(learners, 'learner')]),
   ].join(', ')
   const { verdict = 'equal', message = '' } = status.integrity ?? {}

@@ -66,7 +66,7 @@ function widest(text: string): number {
 
 function styleOf(health: Health, colors: Colors): (text: string) => string {
   if (health === 'healthy') return colors.green
-  return health === 'starting' ? colors.yellow : colors.red
+  return health === 'starting' || health === 'held' ? colors.yellow : colors.red
 }
 
 /** Shows the used part and the size of the file, such as `20.5/25.0 KiB`. */

@@ -148,7 +148,7 @@ function numberedSteps(next: readonly string[]): string[] {
 }
 
 function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {
-  if (health === 'healthy') return markedLine('!', name, why ?? '', colors)
+  if (health === 'healthy' || health === 'held') return markedLine('!', name, why ?? '', colors)
   return markedLine('✖', name, `${health}: ${why ?? ''}`, colors)
 }
 

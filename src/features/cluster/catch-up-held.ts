@@ -1,0 +1,102 @@
+import { DeployError, DeployErrors, refusedError } from '#base/errors.ts'
+import { suggest } from '#base/suggest.ts'
+import { runsAsDesired } from '#desired/compare-process.ts'
+import { allWaves } from '#engine/plan.ts'
+import { deliver } from '#features/delivery/api.ts'
+import type { Cluster, NodeName } from '#inventory/model.ts'
+import { hiddenHold, withoutHeld } from '#observe/holds.ts'
+import { isHealthy } from '#observe/members.ts'
+import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { appliedCluster } from '#session/applied.ts'
+import type { ChangeOptions } from '#session/options.ts'
+import type { Session } from '#session/session.ts'
+import type { ClusterChange } from '#session/stages/cluster-change.ts'
+import { openProvider } from '#session/stages/etcd-provider.ts'
+import { runStages } from '#session/stages/run-stages.ts'
+import type { Scope } from '#session/stages/scope.ts'
+import { noInputs } from '#session/stages/step-inputs.ts'
+import { catchUp } from '../../../playbooks/start.ts'
+
+interface Release {
+  /** The held members that are about to start. */
+  names: readonly NodeName[]
+  observed: ObservedState
+  /** What an unfinished operation has changed so far. */
+  change: ClusterChange
+}
+
+/**
+ * Gives held members the settings, binaries and certificates that the others have got meanwhile. If another member is
+ * down, the start is a repair, so a failure is then only a warning.
+ */
+export async function catchUpHeld(session: Session, options: ChangeOptions, release: Release): Promise<void> {
+  const observed = withoutHeld(session.cluster, release.observed)
+  // No command changes a cluster in which no member runs.
+  if (reachedHosts(observed).every(([, { process }]) => process === undefined)) return
+  try {
+    await installMissed(session, options, { ...release, observed })
+  } catch (error) {
+    if (session.signal.aborted || !(error instanceof DeployError || error instanceof DeployErrors)) throw error
+    const others = session.cluster.nodes.filter(({ name }) => hiddenHold(observed, name) === undefined)
+    if (others.every(({ name }) => isHealthy(reached(observed, name)))) throw error
+    session.emit({
+      type: 'warning',
+      host: release.names.join(', '),
+      message: `it starts with the files that it has, as another member is down: ${error.message}`,
+      next: [`afterwards, give it what it has missed: ${suggest`up`}`],
+    })
+  }
+}
+
+const scope: Scope = { checks: ['new files', 'held members'], writes: ['files', 'inventory'], settings: 'all' }
+
+async function installMissed(fullSession: Session, options: ChangeOptions, release: Release): Promise<void> {
+  // The run applies nothing new, so other controllers must not take this one's inventory for the applied one.
+  const { sharing, ...session } = fullSession
+  await sharing?.beforeApplying('certificates')
+  const onHeld = { ...session, cluster: await clusterOfOthers(session, release), on: new Set(release.names) }
+  // `mixesReleases`: the held members may have missed an upgrade.
+  const change = { ...release.change, scope, mixesReleases: true, withoutUnreachable: true } as const
+  await runStages(onHeld, catchUp.stages, options, change)
+  await deliver(onHeld, options, 'nothing')
+}
+
+/**
+ * Returns the inventory with which the other members run. The file may have edits that nobody has applied, and the
+ * record of the applied one lacks what another controller has done with its own `pki/`.
+ */
+async function clusterOfOthers(session: Session, { names, observed, change }: Release): Promise<Cluster> {
+  // An unfinished operation has applied a part of the file, which the record lacks.
+  if (change.operation !== undefined) return session.cluster
+  const { cluster: applied } = await appliedCluster(session.cluster, await session.state.openPki())
+  const [ofApplied, ofFile] = await Promise.allSettled(
+    [applied, session.cluster].map((cluster) => driftOfOthers({ ...session, cluster, on: undefined }, observed)),
+  )
+  const [appliedDrift, fileDrift] = [ofApplied, ofFile].map((each) =>
+    each?.status === 'fulfilled' ? each.value : Infinity,
+  ) as [number, number]
+  if (fileDrift < appliedDrift) return session.cluster
+  if (appliedDrift < Infinity) return applied
+  if (ofFile?.status === 'rejected') throw ofFile.reason
+  throw refusedError({
+    message: `${names.join(', ')} cannot get the settings of the other members, as ${session.cluster.file} has different ones`,
+    next: [
+      'if the file is outdated, get the current one',
+      `if it has your edits, apply them first: ${suggest`up`}`,
+      `then: ${suggest`start --on ${names.join(',')}`}`,
+    ],
+  })
+}
+
+/** Counts the changes that this inventory would make on the other hosts. Infinite if no member runs with its settings. */
+async function driftOfOthers(session: Session, observed: ObservedState): Promise<number> {
+  const provider = await openProvider(session, { uses: noInputs })
+  const desired = await provider.prepare(observed, { purpose: 'plan' })
+  // After an interrupted `up`, only some members have the new settings.
+  const fits = reachedHosts(observed).some(([name, { process }]) => {
+    const member = desired?.members.get(name)
+    return process !== undefined && member !== undefined && runsAsDesired(process, member)
+  })
+  if (desired === undefined || !fits) return Infinity
+  return catchUp.stages.flatMap((stage) => allWaves(stage, desired, observed)).flat().length
+}

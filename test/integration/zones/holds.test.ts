@@ -1,0 +1,83 @@
+import { afterAll, beforeAll, expect, test } from 'vitest'
+
+import { hostOutput, killHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
+import { bootHost } from '../support/boot-host.ts'
+import { newCluster } from '../support/new-cluster.ts'
+import { expectDone, expectOutcome } from '../support/run-events.ts'
+import type { Site } from '../support/site.ts'
+import { statusOf, textOf } from './support.ts'
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
+const hold = ['stop', '--on', 'node3', '--hold', 'new disk']
+const long = { timeout: 400_000 }
+let site: Site
+
+const stateOf = async (unit: string): Promise<string> =>
+  (await onHost('node3', `systemctl is-active ${unit}`)).stdout.trim()
+const delivered = (host: NodeName): Promise<string> => hostOutput(host, 'cat /etc/app/app.crt')
+
+beforeAll(async () => {
+  site = await newCluster(hosts, {
+    tls: { clients: { app: { cn: 'app', deliver: { to: hosts, directory: '/etc/app' } } } },
+  })
+  site.edit({ ssh: { ...site.inventory.ssh, timeouts: { connect: '3s', start: '60s' } } })
+}, 200_000)
+
+afterAll(async () => {
+  site.remove()
+  await labReset(hosts)
+})
+
+test('nothing but start --on starts a held member', long, async () => {
+  expect((await site.run(['stop', '--hold', 'all'])).code).toBe(2)
+  expect((await site.run(['stop', '--on', 'node3', '--hold', 'one\n[Service]'])).code).toBe(2)
+  await textOf(site, ...hold)
+  const client = '[Unit]\nWants=etcd.service\nAfter=etcd.service\n[Service]\nExecStart=sleep 600\n'
+  await hostOutput('node3', 'cat >/etc/systemd/system/app.service && systemctl start app etcd', client)
+  await expectDone(site.run(['up', '--yes']))
+  await textOf(site, 'start')
+  expectOutcome(await site.run(['restart', '--on', 'node3']), 3, [{ code: 'member-held' }])
+  expectOutcome(await site.run(['stop', '--on', 'node2', '--hold', 'too']), 3, [{ code: 'quorum-at-risk' }])
+  expect([await stateOf('app'), await stateOf('etcd')]).toEqual(['active', 'inactive'])
+  expect((await statusOf(site, 4)).warnings.filter(({ severity }) => severity !== 'note')).toEqual([])
+  await textOf(site, 'status')
+  await textOf(site, 'plan')
+  await textOf(site, 'backup', 'now')
+  await textOf(site, 'space', '--reclaim', '--yes')
+  await textOf(site, 'diagnose')
+})
+
+test('work goes on while its host is off, and it gets what it has missed', long, async () => {
+  await killHost('node3')
+  await expectDone(site.run(['rotate-certs', '--yes']))
+  await textOf(site, 'rotate-certs', '--yes')
+  await textOf(site, 'status')
+  await textOf(site, 'maintain')
+  await expectDone(site.run(['up', '--yes']))
+  await expectDone(site.run('maintain'))
+  await expectDone(site.run(['maintain', '--dry-run']))
+  expect(await textOf(site, 'status', '--metrics')).toMatch(/^etcd_deploy_member_held.*member="node3".* 1$/m)
+  expectOutcome(await site.run(['start', '--on', 'node3']), 1, [/member replace node3/])
+
+  // An edit that nobody has applied is nothing that it has missed.
+  await bootHost('node3')
+  site.edit({ settings: { 'snapshot-count': 20_000 } })
+  await textOf(site, 'start', '--on', 'node3')
+  expect(await hostOutput('node3', 'cat /etc/etcd/etcd.env')).not.toContain('20000')
+  expect(await delivered('node3')).toBe(await delivered('node1'))
+  site.edit({ settings: {} })
+  await textOf(site, 'status')
+  await statusOf(site, 0)
+})
+
+test('a hold blocks no repair, and does not outlast its member', long, async () => {
+  await expectDone(site.run(hold))
+  await hostOutput('node3', 'rm -r /var/lib/etcd/member')
+  expectOutcome(await site.run(['start', '--on', 'node3']), 3, [/member replace node3/])
+  await expectDone(site.run(['member replace', 'node3', '--yes']))
+  await statusOf(site, 0)
+
+  await expectDone(site.run(hold))
+  await expectDone(site.run(['down', '--yes']))
+  expect(await hostOutput('node3', 'ls /etc/systemd/system')).not.toContain('etcd')
+})
