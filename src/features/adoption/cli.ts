@@ -54,7 +54,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
       '--convert',
       'run the members as units of etcd-deploy, one after the other, with the same data; or rebuild a lost pki/',
     )
-    .option('--on <nodes>', 'with --convert: only these nodes (names, separated by commas)')
+    .option('--on <nodes>', 'with --convert: only these nodes (names or zones, separated by commas)')
     .option(
       '--ca-cert <file>',
       'with --convert: certificate of the CA, if its key is not on the hosts, or to confirm the CA of a last survivor',
@@ -68,7 +68,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     )
     .option('--no-snapshot', noSnapshot)
     .option('--use-backup', useBackup)
-    .option('--revert <nodes>', 'run these members again as before (names, separated by commas)')
+    .option('--revert <nodes>', 'run these members again as before (names or zones, separated by commas)')
     .action(async (addresses, options) => end(await (await import('./command.ts')).adopt(addresses, options)))
 }
 

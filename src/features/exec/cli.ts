@@ -24,7 +24,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
   ])
     .description('run a command on all hosts at once, as the SSH user; each output line begins with its host')
     .argument('[command...]', 'the command and its arguments, after --')
-    .option('--on <nodes>', 'run it only on these nodes (names, separated by commas)')
+    .option('--on <nodes>', 'run it only on these nodes (names or zones, separated by commas)')
     .option('--sudo', 'run it as root, with the sudo settings of the inventory')
     .option('--rolling', 'take one host at a time, and stop its member meanwhile')
     .addOption(
@@ -64,6 +64,6 @@ export function addExec(root: Command, end: (code: number) => void): void {
       '--since <time>',
       "show all lines since this time: 10m, '2026-11-21 12:00' (time zone of the host), 2026-11-21T12:00:00Z",
     )
-    .option('--on <nodes>', 'show only these nodes (names, separated by commas)')
+    .option('--on <nodes>', 'show only these nodes (names or zones, separated by commas)')
     .action(async (file, options) => end(await (await import('./logs/command.ts')).logs(withFile(options, file))))
 }

@@ -11,6 +11,7 @@ import { protectionsText } from '#etcd/settings/protections.ts'
 import { backUpAfterDowngrade } from '#features/backups/api.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { countWarnings } from '#inventory/rules/all.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { hostsOf } from '#observe/new-nodes.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
@@ -159,7 +160,7 @@ async function decide(
   const check = desired.cluster.version === session.cluster.version ? refuseMismatch : refuseEarly
   await check(desired, observed, preflightOptions(beforeRun))
   await editRelease(session, desired.cluster.version)
-  session.emit({ type: 'note', message: `every member runs etcd ${desired.cluster.version}` })
+  session.emit({ type: 'note', message: resultText(desired.cluster, observed) })
   return undefined
 }
 
@@ -266,8 +267,11 @@ function planOf(
       const message = `${cluster.file} does not have the new release yet`
       return { cluster, ...(!isEdited && { open: { message, next: 'edit it, then run:' } }) }
     },
-    report: async (editedSession) => {
-      editedSession.emit({ type: 'note', message: `every member runs etcd ${upgradePath.to}` })
+    report: async (editedSession, { observed: after }) => {
+      editedSession.emit({
+        type: 'note',
+        message: resultText({ ...editedSession.cluster, version: upgradePath.to }, after),
+      })
       if (upgradePath.downgrade === 'begun') await backUpAfterDowngrade(editedSession)
     },
   }
@@ -326,4 +330,11 @@ function preflightOptions({ unfinished }: BeforeRun): ProviderRequest {
 async function downloadBinaries(session: Session, observed: ObservedState): Promise<void> {
   const architectures = new Set(reachedHosts(observed).flatMap(([, hostState]) => hostState.architecture ?? []))
   await fetchBinaries({ ...session, architectures, download: true })
+}
+
+function resultText(cluster: Cluster, observed: ObservedState): string {
+  const held = [...holdsIn(cluster, observed).keys()].join(', ')
+  return held === ''
+    ? `every member runs etcd ${cluster.version}`
+    : `all other members run etcd ${cluster.version}; ${held} will get it when the hold ends`
 }
