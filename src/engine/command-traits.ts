@@ -26,7 +26,10 @@ export interface CommandTraits {
   inventory?: 'applies' | 'previews'
   /** The command edits the user's files, so it shows their diffs even without `--verbose`. */
   showsDiffs?: true
-  /** The arguments may hold secrets, so the history of commands keeps only the options that match. */
+  /**
+   * The arguments may hold secrets, so the history of commands keeps only `--on`, the options that match, and the
+   * first word after `--`.
+   */
   recordsOnly?: RegExp
   /**
    * How the command uses the shared state, the copy of `pki/` and the inventory that controllers exchange through the

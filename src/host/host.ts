@@ -7,6 +7,8 @@ export interface Host {
   readonly target: string
   /** The host's SSH host keys that are known from the login, in base64. */
   readonly hostKeys?: readonly string[]
+  /** The fingerprint of the user's key that the host has accepted, if the login used one and it is known. */
+  readonly userKey?: string | undefined
   /**
    * Runs several POSIX shell scripts ("blocks") in order, as root (through sudo if the SSH user is not root), in one
    * command and one round trip. A failed block is a result. The promise rejects only after a lost connection, a refused

@@ -7,6 +7,7 @@ import type { Additions, Preparing } from '#desired/additions.ts'
 import { declaredOperations, type DeclaresOperations } from '#engine/declared-operations.ts'
 import type { Emit } from '#engine/events.ts'
 import type { LockLog } from '#host/host.ts'
+import type { Cluster } from '#inventory/model.ts'
 import type { DeclaresHostRecord } from '#observe/claim-rules.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { FindNeeded } from './operation/for-edit.ts'
@@ -44,6 +45,8 @@ export interface RunRecorder extends LockLog {
   emit: Emit
   /** The user has agreed to the question that this flag answers. */
   onConsent(flag: string): void
+  /** The run has recorded `after` as the applied inventory, in place of `before`. */
+  onApplied(before: Cluster, after: Cluster): Promise<void>
   /** Never throws. */
   end(code: ExitCode): Promise<void>
 }

@@ -72,6 +72,23 @@ export function encryptedFiles(repository: string, files: readonly GitFile[]): G
   })
 }
 
+/**
+ * The commit that is checked out around `file`, and whether that file or one of `others` differs from it. Undefined
+ * outside a repository, and if Git gives no answer.
+ */
+export function commitOf(file: string, others: readonly string[]): { commit: string; modified: boolean } | undefined {
+  const path = inRealFolder(file)
+  const repository = findRepository(dirname(path))
+  if (repository === undefined) return undefined
+  const inside = [path, ...others.map(inRealFolder)].filter((each) => findRepository(dirname(each)) === repository)
+  // An ignored or untracked file is in no commit. Without optional locks, Git does not write its index.
+  const status = ['status', '--porcelain=v2', '-z', '--branch', '--untracked-files=all', '--ignored']
+  const options = ['-c', 'core.fsmonitor=', '--literal-pathspecs', '--no-optional-locks']
+  const fields = fieldsOf(askGit(repository, [...options, ...status, '--', ...namesIn(repository, inside)]))
+  const commit = /^# branch\.oid ([\da-f]+)$/.exec(fields[0] ?? '')?.[1]
+  return commit === undefined ? undefined : { commit, modified: fields.some((field) => !field.startsWith('# ')) }
+}
+
 /** The file with the ignore rules that only this clone has. */
 export function excludeFileOf(repository: string): string {
   return resolve(

@@ -10,6 +10,7 @@ export function addExec(root: Command, end: (code: number) => void): void {
     // Like a repair, plain `exec` goes on if one host has a changed SSH key, or a feature such as backups fails.
     kind: 'repairs',
     connectMs: 5000,
+    recordsOnly: /^--sudo$/,
     variants: {
       // The user's command may contain secrets, so the history of commands keeps only the options in `recordsOnly`.
       '--rolling': { kind: 'changes', recordsOnly: /^--(rolling|reboot|reboot=if-needed|sudo|continue|abort)$/ },

@@ -1,5 +1,6 @@
 import { DeployError, exitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { recordingAccess } from '#features/history/api.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { withHostOutput, type HostOutputOptions } from '#session/host-output-session.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -11,10 +12,15 @@ export interface ExecOptions extends HostOutputOptions {
 
 /** Runs a command on all hosts, as the SSH user or, with `--sudo`, as root. */
 export function exec(words: readonly string[], options: ExecOptions): Promise<number> {
-  const adapt = options.sudo === true ? requireSudo : withoutSudo
+  // Without `--sudo`, the connections are not root, so the history needs the inventory's settings of sudo.
+  let sudoOf: Cluster | undefined
+  const adapt = (cluster: Cluster): Cluster =>
+    options.sudo === true ? requireSudo(cluster) : withoutSudo((sudoOf = cluster))
   return withHostOutput({ command: 'exec', adapt }, options, async (hosts) => {
     const what = `run ${cleanLine(words.join(' '), 80)}`
-    const code = await runOnHosts(hosts, words, { what, json: options.json === true })
+    const code = await recordingAccess(hosts, { command: 'exec', sudoOf }, () =>
+      runOnHosts(hosts, words, { what, json: options.json === true }),
+    )
     if (options.json !== true) for (const hint of shellHint(words, code)) process.stderr.write(`${hint}\n`)
     return code
   })

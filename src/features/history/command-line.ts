@@ -8,8 +8,16 @@ export function commandLine(command: string, args: readonly string[]): string {
   const end = args.includes('--') ? args.indexOf('--') : args.length
   const beforeDashes = args.slice(0, end)
   const { recordsOnly } = commandTraits(command)
-  if (recordsOnly !== undefined)
-    return [command.split(' ')[0], ...beforeDashes.filter((word) => recordsOnly.test(word)), hidden].join(' ')
+  if (recordsOnly !== undefined) {
+    const options = beforeDashes.flatMap((word, index) => {
+      const nodes = beforeDashes[index + 1] ?? ''
+      if (word === '--on') return isPlain(nodes) ? [word, nodes] : []
+      return recordsOnly.test(word) || (word.startsWith('--on=') && isPlain(word)) ? word : []
+    })
+    // The name of the user's program is no secret, but its arguments may be.
+    const program = args[end + 1] ?? ''
+    return [command.split(' ')[0], ...options, ...(isPlain(program) ? ['--', program] : []), hidden].join(' ')
+  }
   const words = beforeDashes
     .filter((word, index) => !commonOption.test(word) && !['-i', '--inventory'].includes(beforeDashes[index - 1] ?? ''))
     .map((word) => (isPlain(word) ? word : hidden))

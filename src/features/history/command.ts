@@ -7,7 +7,8 @@ import type { CommonOptions } from '#session/options.ts'
 import { contextOf, withSession, type Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { table } from '#ui/table.ts'
-import { historyPath, type HistoryEntry } from './entry.ts'
+import { cleanLine } from '#ui/text.ts'
+import { accessPath, historyPath, type HistoryEntry } from './entry.ts'
 import { mergeHistories } from './merge.ts'
 
 /** The output of `history --json`. */
@@ -22,7 +23,7 @@ export interface HistoryJson {
 
 export function history(options: CommonOptions & { limit: number }): Promise<ExitCode> {
   return withSession({ command: 'history', stdout: 'answer' }, options, async (session) => {
-    const { outputs, failures } = await readHistories(session)
+    const { outputs, failures } = await readHistories(session, { withAccess: true })
     if (outputs.length === 0) throw combineErrors([...failures.values()], 'the history could not be read on any host')
     for (const [host, { message }] of failures)
       session.emit({ type: 'warning', host, message: `its history is left out: ${message}` })
@@ -35,14 +36,15 @@ export function history(options: CommonOptions & { limit: number }): Promise<Exi
 
 /**
  * Reads the history file of each host. Each output begins with a line that names the run that holds the host's lock, if
- * any.
+ * any. `withAccess` includes the commands that take no lock.
  */
 export async function readHistories(
   session: Session,
-  limitMs?: number,
+  { limitMs, withAccess = false }: { limitMs?: number; withAccess?: boolean },
 ): Promise<{ outputs: string[]; failures: Map<string, DeployError> }> {
   const { cluster, connections, fence, signal, timeoutMs } = { ...session, ...contextOf(session) }
-  const script = { text: readHistory, args: [historyPath(cluster), fence.dir] }
+  const accessFiles = withAccess ? [`${accessPath(cluster)}.1`, accessPath(cluster)] : []
+  const script = { text: readHistory, args: [fence.dir, historyPath(cluster), ...accessFiles] }
   const what = 'read the history'
   const failures = new Map<string, DeployError>()
   const read = cluster.nodes.map(async ({ name }) => {
@@ -68,7 +70,13 @@ async function historyText({ entries, unread }: HistoryJson): Promise<string> {
     return `The history on ${unread.join(', ')} is unknown. The other hosts have recorded no change.`
   if (entries.length === 0) return 'The hosts have recorded no change yet.'
   const colors = await loadColorsFor('stdout')
-  const styles = { paused: colors.yellow, running: colors.yellow, failed: colors.red, interrupted: colors.red }
+  const styles = {
+    paused: colors.yellow,
+    running: colors.yellow,
+    begun: colors.yellow,
+    failed: colors.red,
+    interrupted: colors.red,
+  }
   const columns = ['TIME (UTC)', 'ADMINISTRATOR', 'CONTROLLER', 'RESULT', 'VERSION', 'COMMAND']
   const rows = entries.map(({ time, administrator, controller, result, version, command }) => [
     time.slice(0, 19).replace('T', ' '),
@@ -78,11 +86,28 @@ async function historyText({ entries, unread }: HistoryJson): Promise<string> {
     version,
     command,
   ])
-  return table(
+  const [head = '', ...lines] = table(
     columns.map((title) => ({ title })),
     rows,
     { colors },
-  )
+  ).split('\n')
+  const body = entries.flatMap((entry, index) => [
+    lines[index] ?? '',
+    ...detailsOf(entry).map((detail) => colors.dim(`  ${cleanLine(detail, 4000)}`)),
+  ])
+  return [head, ...body].join('\n')
+}
+
+function detailsOf({ sshKeys = [], git, ciJob, changedKeys }: HistoryEntry): string[] {
+  const origin = [
+    ...sshKeys.map((key) => `key ${key}`),
+    ...(git === undefined ? [] : [`commit ${git.commit.slice(0, 12)}${git.modified ? ', modified' : ''}`]),
+    ...(ciJob === undefined ? [] : [`job ${ciJob}`]),
+  ]
+  return [
+    ...(origin.length === 0 ? [] : [origin.join('; ')]),
+    ...(changedKeys === undefined ? [] : [`changed: ${changedKeys.join(', ')}`]),
+  ]
 }
 
 const readHistory = shellFile(import.meta.url, './read-history.sh')

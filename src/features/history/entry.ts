@@ -1,6 +1,6 @@
 import type { Cluster } from '#inventory/model.ts'
 
-/** One command that has changed the cluster. */
+/** One command that has changed the cluster, taken data out of it, or run a program on its hosts. */
 export interface HistoryEntry {
   /** When the command began, by the clock of its controller, RFC 3339. */
   time: string
@@ -9,12 +9,23 @@ export interface HistoryEntry {
   administrator: string
   controller: string
   command: string
-  /** `interrupted`: by Ctrl-C, or the controller or its connection was lost. */
-  result: 'done' | 'paused' | 'failed' | 'interrupted' | 'running'
+  /**
+   * `interrupted`: by Ctrl-C, or the controller or its connection was lost. `begun`: a command without a lock, of which
+   * it is unknown whether it still runs or was killed.
+   */
+  result: 'done' | 'paused' | 'failed' | 'interrupted' | 'running' | 'begun'
   /** The user has accepted a loss of the quorum, with `--allow-downtime` or by answering its question. */
   allowsDowntime?: true
   /** The version of etcd-deploy. */
   version: string
+  /** The fingerprints of the SSH keys that the hosts have accepted. Entries of 1.4.0 and earlier lack the keys from here on. */
+  sshKeys?: string[]
+  /** The commit of the inventory. `modified`: the inventory or a file that it imports differs from that commit. */
+  git?: { commit: string; modified: boolean }
+  /** The URL of the CI job. */
+  ciJob?: string
+  /** The keys in which the inventory differs from the one that was applied before. */
+  changedKeys?: string[]
 }
 
 /** A line of the file, as JSON. A run writes a line when it begins to change hosts, and one for each later result. */
@@ -33,6 +44,14 @@ export interface HistoryLine extends HistoryEntry {
 export function historyPath({ service }: Pick<Cluster, 'service'>): string {
   return `/var/log/etcd-deploy/${service.name}.history`
 }
+
+/** Commands without a lock have a file of their own, so that frequent snapshots push no change out of the history. */
+export function accessPath({ service }: Pick<Cluster, 'service'>): string {
+  return `/var/log/etcd-deploy/${service.name}.access`
+}
+
+/** A host accepts no longer list. */
+export const maxListLength = 100
 
 export function runOf(token: string): string {
   return token.slice(0, 12)

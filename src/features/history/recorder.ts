@@ -1,11 +1,9 @@
-import { hostname } from 'node:os'
-
 import { exitCode } from '#base/errors.ts'
-import { administrator } from '#base/own-user.ts'
-import { ownVersion } from '#base/own-version.ts'
 import type { Feature, RunRecorder } from '#session/feature.ts'
 import { commandLine } from './command-line.ts'
-import { historyPath, runOf, type HistoryEntry, type HistoryLine } from './entry.ts'
+import { historyPath, maxListLength, runOf, type HistoryEntry, type HistoryLine } from './entry.ts'
+import { runOrigin, type RunOrigin } from './origin.ts'
+import { appendEntry, writeOnHosts } from './without-lock.ts'
 
 type Run = Parameters<NonNullable<Feature['recordRun']>>[0]
 type Result = HistoryEntry['result']
@@ -13,7 +11,7 @@ type Result = HistoryEntry['result']
 /**
  * Records a run in the hosts' history, through the processes that hold the locks. Writes `running` before the first
  * change, and the result so far when a lock is released, so a killed run stays `running`. An extra SSH command is
- * needed only if the final result differs from the last line written.
+ * needed only if the final result or the changed keys differ from the last line written.
  */
 export function historyRecorder({ cluster, connections, command, id }: Run, args: readonly string[]): RunRecorder {
   const path = historyPath(cluster)
@@ -21,11 +19,11 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
     run: runOf(id),
     cluster: cluster.name,
     time: new Date().toISOString(),
-    administrator: administrator(),
-    controller: hostname(),
     command: commandLine(command, args),
-    version: ownVersion(),
   }
+  let origin: RunOrigin | undefined
+  const changedKeys = new Set<string>()
+  let keysWritten = 0
   // The locks that are held now. `hasBegun`: the line `running` was written through this lock.
   const locks = new Set<{ host: string; append(line: string): void; hasBegun: boolean }>()
   const hostsWritten = new Set<string>()
@@ -36,7 +34,10 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
   let allowsDowntime = args.find((word) => word === '--' || word === downtimeFlag) === downtimeFlag
   const lineOf = (result: Result): string => {
     lastWritten = result
+    keysWritten = changedKeys.size
     const known = {
+      ...(origin ??= runOrigin({ cluster, connections })),
+      ...(changedKeys.size > 0 && { changedKeys: shortened([...changedKeys]) }),
       ...(result !== 'running' && { ended: new Date().toISOString() }),
       ...(allowsDowntime && { allowsDowntime }),
     }
@@ -64,6 +65,9 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
     onConsent(flag) {
       if (flag === downtimeFlag) allowsDowntime = true
     },
+    async onApplied(before, after) {
+      for (const key of (await import('./changed-keys.ts')).changedKeys(before, after)) changedKeys.add(key)
+    },
     emit(event) {
       // A resumable operation, such as `member replace`, may release the locks several times before it ends. It counts
       // as running until the file that records it as unfinished is removed.
@@ -75,21 +79,23 @@ export function historyRecorder({ cluster, connections, command, id }: Run, args
     async end(code) {
       const result = resultOf(code, soFar)
       // Write nothing if the last line already shows this result. A last line with `running` is read as `interrupted`.
-      if (lastWritten === undefined || result === (lastWritten === 'running' ? 'interrupted' : lastWritten)) return
-      const script = { text: 'printf "%s\\n" "$2" >>"$1"', args: [path, lineOf(result)], changes: true }
-      const options = { what: 'record the result', signal: AbortSignal.timeout(patienceMs), timeoutMs: patienceMs }
-      const hosts = [...hostsWritten].map((name) => connections.get(name))
-      await Promise.allSettled(
-        hosts.flatMap((each) => (each?.kind === 'connected' ? [each.host.run([script], options)] : [])),
-      )
+      const isWritten =
+        lastWritten === undefined || result === (lastWritten === 'running' ? 'interrupted' : lastWritten)
+      if (isWritten && keysWritten === changedKeys.size) return
+      const script = { text: appendEntry, args: [path, lineOf(result), '0'] }
+      // An edit of the inventory may have changed no host, and then all get its entry.
+      const hosts = [...connections].filter(([name]) => hostsWritten.size === 0 || hostsWritten.has(name))
+      await writeOnHosts(new Map(hosts), () => script)
     },
   }
 }
 
 const downtimeFlag = '--allow-downtime'
 
-/** Short, so that a failed run does not wait long for a host whose connection is lost. */
-const patienceMs = 3000
+function shortened(keys: string[]): string[] {
+  const shown = maxListLength - 1
+  return keys.length <= maxListLength ? keys : [...keys.slice(0, shown), `and ${keys.length - shown} more`]
+}
 
 function resultOf(code: number, soFar: Result): Result {
   if (code === exitCode.interrupted) return 'interrupted'

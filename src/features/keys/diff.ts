@@ -1,5 +1,6 @@
 import { exitCode, type ExitCode } from '#base/errors.ts'
 import { task } from '#engine/task.ts'
+import { withRecordedSession } from '#features/history/api.ts'
 import {
   readPresentKeys,
   pastSourceText,
@@ -11,7 +12,6 @@ import {
 } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { withSession } from '#session/session.ts'
 import { changeKinds, differences, type ChangeKind } from './compare.ts'
 import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, keyLabel, type KubernetesObject } from './kubernetes/label.ts'
@@ -62,7 +62,7 @@ export function keysDiff(keyArgument: string, options: DiffOptions): Promise<Exi
       values: options.values,
       root: selection.root,
     }
-    return withSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
+    return withRecordedSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
       withSpools(session.state.snapshotFolder(), (newSpool) =>
         withMember(session, async (member) => {
           const search = { ...selection, session, member, newSpool }

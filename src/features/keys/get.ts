@@ -2,6 +2,7 @@ import { tmpdir } from 'node:os'
 
 import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { withRecordedSession } from '#features/history/api.ts'
 import {
   findPast,
   isFile,
@@ -17,7 +18,7 @@ import {
 } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { withSession, type Session } from '#session/session.ts'
+import type { Session } from '#session/session.ts'
 import { whileReading } from '#snapshots/reading.ts'
 import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, type KubernetesObject } from './kubernetes/label.ts'
@@ -56,7 +57,7 @@ export function keysGet(text: string, options: CommonOptions & MomentOptions): P
         ),
       )
     else
-      code = await withSession({ command: 'keys get', stdout: 'answer' }, options, async (session) => {
+      code = await withRecordedSession({ command: 'keys get', stdout: 'answer' }, options, async (session) => {
         result = await readKeyFromHosts(session, selection, wanted)
         session.emit({ type: 'note', message: `the value at ${pastSourceText(result.source)}` })
         return exitCode.done

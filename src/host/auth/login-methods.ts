@@ -43,6 +43,8 @@ export interface LoginMethod {
   name: string
   /** SSH's name of the method, such as `publickey`, which the server must list as allowed. */
   needs: string
+  /** The public key, in SSH's wire format. */
+  publicKey?: Buffer
   /** Returns false if the method must not be tried at this point. */
   mayBeTried?: () => boolean
   /** Prepares the method for ssh2. Returns undefined if it cannot be tried. */
@@ -68,12 +70,14 @@ export function loginMethods(
       return {
         name: offer.name,
         needs: 'publickey',
+        publicKey: offer.key.getPublicSSH(),
         method: async () => ({ type: 'publickey', username, key: offer.key }),
       }
     const agent = new OneKey(offer.agent, offer.key)
     return {
       name: offer.name,
       needs: 'publickey',
+      publicKey: offer.key.getPublicSSH(),
       method: async () => ({ type: 'agent', username, agent: agent as ssh2.BaseAgent }),
       isTaken: () => agent.hasSigned,
       isRefusedByAgent: () => agent.hasRefused,

@@ -18,6 +18,8 @@ export interface Login {
   gaveUp: Promise<void>
   /** Must be called at the end of every login, successful or not. */
   over(hasSucceeded: boolean): void
+  /** After a successful login, returns the public key that the server has accepted, if any. */
+  acceptedKey(): Buffer | undefined
   /** Returns the error for a login in which no method has succeeded. `where` names the address. */
   failure(where: string, reason?: string): Promise<DeployError>
 }
@@ -42,6 +44,7 @@ export function login(target: SshTarget, means: LoginMeans): Login {
   let serverMethods: readonly string[] = []
   let lastMethod: LoginMethod | undefined
   let hasBegun = false
+  let firstFactorKey: Buffer | undefined
 
   // Reports, once, how the password that is being tried has fared. Does nothing if none is being tried.
   const reportPassword = (outcome: PasswordOutcome): void => {
@@ -54,6 +57,7 @@ export function login(target: SshTarget, means: LoginMeans): Login {
       // needed.
       const wasAccepted = partial || lastMethod?.isTaken?.() === true
       if (wasAccepted) progress.needsSecondFactor = true
+      if (wasAccepted) firstFactorKey ??= lastMethod?.publicKey
       if (wasAccepted && lastMethod?.needs === 'password') progress.isPasswordAccepted = true
       if (lastMethod?.isRefusedByAgent?.() === true) {
         progress.isRefusedByAgent = true
@@ -95,6 +99,7 @@ export function login(target: SshTarget, means: LoginMeans): Login {
     },
     gaveUp,
     over: (hasSucceeded) => reportPassword(hasSucceeded ? 'right' : 'unknown'),
+    acceptedKey: () => firstFactorKey ?? lastMethod?.publicKey,
     async failure(where, reason) {
       // When `MaxAuthTries` is reached, sshd disconnects instead of refusing the password, so count that as wrong.
       reportPassword('wrong')

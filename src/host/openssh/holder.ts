@@ -4,6 +4,7 @@ import { rm } from 'node:fs/promises'
 import { shellFile } from '#base/shell-file.ts'
 import { tail } from '../shell/tail.ts'
 import type { MasterFolder } from './folder.ts'
+import { withoutKeyLines } from './user-key.ts'
 
 /** The ssh process of a ControlMaster connection, with a parent that cleans up even if this process is killed. */
 export interface Holder {
@@ -43,7 +44,7 @@ async function waitForLastOutput(child: ChildProcess, folder: MasterFolder): Pro
     child.once('exit', () => setTimeout(() => resolve(undefined), 1000).unref())
   })
   await rm(folder.path, { recursive: true, force: true })
-  return { log: failure?.message ?? withoutFrames(log.text()), stderr: withoutFrames(stderr.text()) }
+  return { log: failure?.message ?? withoutFrames(withoutKeyLines(log.text())), stderr: withoutFrames(stderr.text()) }
 }
 
 /** Removes the frames of @ signs that ssh prints around its warnings. */

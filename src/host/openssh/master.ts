@@ -18,6 +18,7 @@ import { hold, type Holder, type LastSshOutput } from './holder.ts'
 import { inheritedOptions, loginOptions, masterOptions, pathOption } from './options.ts'
 import type { OpenSshRoute } from './proxy.ts'
 import { questions } from './questions.ts'
+import { acceptedKeyIn, logAcceptedKey, withoutKeyLines } from './user-key.ts'
 
 /** A connection that one `ssh` process holds (ControlMaster) and other `ssh` processes share. */
 export interface Master extends Connected {
@@ -86,6 +87,7 @@ async function tryLogin(
       ...inheritedOptions(target),
       // Set this option only if needed, because OpenSSH before 8.7 rejects it.
       ...(target.forks ? ['ForkAfterAuthentication no'] : []),
+      ...(target.hasLogVerbose ? [logAcceptedKey] : []),
       ...inventoryOptions,
     ])
     holder = hold(folder, [...words, '-E', folder.log, '-N', '-T', '--', requested.host], {
@@ -101,7 +103,8 @@ async function tryLogin(
     // ssh is still running, so the login has succeeded.
     if (lastOutput === undefined) {
       await keysOfOtherAddresses.remember()
-      return masterOf(requested, target, await readKnownKeys(target), folder, holder)
+      const userKey = acceptedKeyIn(await readLog(folder))
+      return { ...masterOf(requested, target, await readKnownKeys(target), folder, holder), userKey }
     }
     const failure = (await proxy?.refusal()) ?? loginFailure(name, target, lastOutput, sshQuestions)
     if (failure !== 'dropped' && sshQuestions.wasAnswered()) loginHistory.refused(failure)
@@ -140,7 +143,7 @@ function masterOf(
     folder,
     alias: requested.host,
     sessions: sessions(),
-    messages: () => readFile(folder.log, 'utf8').catch(() => ''),
+    messages: async () => withoutKeyLines(await readLog(folder)),
     ended: holder.ended.then(({ log }) =>
       isEnding ? undefined : new Error(log.split('\n').at(-1) || 'ssh has ended'),
     ),
@@ -149,6 +152,10 @@ function masterOf(
       holder.end()
     },
   }
+}
+
+function readLog({ log }: MasterFolder): Promise<string> {
+  return readFile(log, 'utf8').catch(() => '')
 }
 
 /** Waits for the socket, which ssh creates after the login. If ssh ends before, resolves to its last output. */

@@ -80,12 +80,15 @@ ed_lock() { # folder, token, holder
   ed_mark locked
 }
 
-# Appends the next line from the controller to the log, and drops the older half of a long log.
+. ./log-line.sh
+
+# Appends the next line from the controller to the log and to the system log, and drops the older half of a long log.
 ed_log() { # log
   # shellcheck disable=SC2016 # For the inner shell
   ed_line=$(timeout 5 sh -c 'IFS= read -r line && printf %s "$line"') || return 0
   [ -d "${1%/*}" ] || mkdir -p -- "${1%/*}"
   printf '%s\n' "$ed_line" >>"$1"
+  to_system_log "$ed_line"
   [ -z "$(sed -n 2000p "$1")" ] || { tail -n 1000 "$1" >"$1.new" && move_file "$1.new" "$1"; } || rm -f "$1.new"
   # A sync of the whole file system could keep the lock for seconds.
   sync_files "$1" "${1%/*}"

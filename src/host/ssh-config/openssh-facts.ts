@@ -12,13 +12,13 @@ import { expandPath } from './tokens.ts'
 /**
  * Asks `ssh -G` for the address, user and known_hosts files that ssh will use with these options. For a jump host, also
  * returns the keys and the agent, which may be those of the host behind it. `forks`: the user's configuration sends ssh
- * to the background after the login.
+ * to the background after the login. `hasLogVerbose`: this ssh has that option, as since OpenSSH 8.5.
  */
 export async function askOpenSsh(
   name: string,
   target: SshTarget,
   words: readonly string[],
-): Promise<SshTarget & { forks: boolean }> {
+): Promise<SshTarget & { forks: boolean; hasLogVerbose: boolean }> {
   let stdout: string
   try {
     ;({ stdout } = await promisify(execFile)('ssh', ['-G', ...words, '--', target.host], { timeout: 10_000 }))
@@ -44,6 +44,7 @@ export async function askOpenSsh(
   return {
     ...resolved,
     forks: firstValue('forkafterauthentication') === 'yes',
+    hasLogVerbose: firstValue('logverbose') !== undefined,
     ...(target.inherited?.includes('key') === true && {
       key: await existingKeyFiles(target, allValues('identityfile'), path),
     }),

@@ -11,6 +11,7 @@ import type { Attempts } from '../attempts.ts'
 import { readOffers } from '../auth/key-offers.ts'
 import { login } from '../auth/login.ts'
 import type { Connected } from '../connected.ts'
+import { fingerprint } from '../known-hosts/entries.ts'
 import type { ConfirmHostKey, KnownHostsTarget } from '../known-hosts/host-key.ts'
 import { hostKeyCheck } from '../known-hosts/host-key.ts'
 import { deadline } from '../shell/deadline.ts'
@@ -58,6 +59,7 @@ export async function openClient(
   const where = `${target.host}, port ${target.port},`
   const userKeys = await readOffers(target, options.revealSecret)
   let hostKey: Buffer | undefined
+  let userKey: Buffer | undefined
   const loginDeadline = deadline(options.timeoutMs, () =>
     silent(name, target, options.timeoutMs, hostKey !== undefined),
   )
@@ -85,7 +87,9 @@ export async function openClient(
     // The handshake would wait forever for the events of a connection that has ended meanwhile.
     if (socket.destroyed || socket.readableEnded) return 'dropped'
     const verify = async (key: Buffer): Promise<void> => check.verify((hostKey = key))
-    return handshake(socket, target.user, { ...check, verify }, authentication, name, where, signal)
+    const outcome = await handshake(socket, target.user, { ...check, verify }, authentication, name, where, signal)
+    userKey = authentication.acceptedKey()
+    return outcome
   }
   try {
     for (let attempt = 1; ; attempt++) {
@@ -97,7 +101,8 @@ export async function openClient(
         socket.destroy()
         throw error
       })
-      if (typeof outcome !== 'string') return loggedInClient(target, outcome, socket, hostKey)
+      if (typeof outcome !== 'string')
+        return { ...loggedInClient(target, outcome, socket, hostKey), userKey: userKey && fingerprint(userKey) }
       socket.destroy()
       // sshd drops new connections at random during many simultaneous logins (MaxStartups)
       if (attempt === dropsTolerated)

@@ -23,6 +23,7 @@ import { uploading } from './upload.ts'
 const constantOutputs: Record<string, string> = {
   'features/adoption/own/read-units.sh': '',
   'features/auth/logins/read-failed-logins.sh': '',
+  'features/history/append-entry.sh': '',
   'features/space/busy.sh': '',
   'features/upgrade/find-v2-keys.sh': '',
   'observe/clients/read-clients.sh': 'sockets\n',

@@ -1,8 +1,8 @@
 import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { withRecordedSession } from '#features/history/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { withSession } from '#session/session.ts'
 import { takeSnapshot, type SavedSnapshot } from '#snapshots/take.ts'
 import { cleanLine } from '#ui/text.ts'
 import { bytesText } from '#ui/units.ts'
@@ -32,7 +32,7 @@ export function snapshotSave(file: string, options: CommonOptions): Promise<Exit
 }
 
 function save(file: string, options: CommonOptions): Promise<ExitCode> {
-  return withSession({ command: 'snapshot save', stdout: 'answer' }, options, async (session) => {
+  return withRecordedSession({ command: 'snapshot save', stdout: 'answer' }, options, async (session) => {
     // Both branches exit with 4 (needs attention) if the member had no quorum (`mayLackWrites`), or if etcd's tool
     // could not read the snapshot (`notRead`). A backup script then keeps its older snapshots.
     if (file === '-') {

@@ -293,7 +293,7 @@ async function readWrites(visits: readonly Visit[]): Promise<Recording['wal']> {
 }
 
 async function readHistory(session: Session, visits: readonly Visit[]): Promise<Recording['history']> {
-  const { outputs } = await readHistories(session, 10_000)
+  const { outputs } = await readHistories(session, { limitMs: 10_000 })
   if (outputs.length === 0) for (const { record } of visits) record.gaps.push('history')
   return mergeHistories(outputs, session.cluster.name).flatMap(({ time, ended, command: line, allowsDowntime }) => {
     const [, first, second] = /^(?:etcd-deploy )?(?:--\S+ )*([a-z][a-z-]{0,19})(?: (\S*)|$)/.exec(line) ?? []

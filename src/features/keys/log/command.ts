@@ -2,10 +2,10 @@ import { exitCode, usageError, type ExitCode } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { isInSet, type KeyEvent } from '#etcd/kv/model.ts'
 import { timesAround, type Moment, type TimeMark } from '#etcd/moment.ts'
+import { withRecordedSession } from '#features/history/api.ts'
 import { generationOf, markOfTime, timeUnknown, type PastKeySearch } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { withSession } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { keyText } from '../key-text.ts'
 import { deletionsIn, namespaceEvents, type NamespaceEvent } from '../kubernetes/deletions.ts'
@@ -37,7 +37,7 @@ export function keysLog(text: string, options: LogOptions): Promise<ExitCode> {
     const selection = selectionOf(text, options)
     const since = momentIn(options.since, '--since')
     const limit = limitOf(options.limit, 20)
-    return withSession({ command: 'keys log', stdout: 'answer' }, options, async (session) => {
+    return withRecordedSession({ command: 'keys log', stdout: 'answer' }, options, async (session) => {
       const log = await withMember(session, (member) => readKeysLog({ ...selection, session, member }, since, limit))
       session.answer(
         `${options.json === true ? JSON.stringify(log) : logText(log, selection.args, await loadColorsFor('stdout'))}\n`,

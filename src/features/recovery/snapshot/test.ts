@@ -7,6 +7,7 @@ import { suggest } from '#base/suggest.ts'
 import { refuse } from '#engine/refuse.ts'
 import { snapshotToRestore, type SnapshotToRestore } from '#etcd/snapshot/snapshot-status.ts'
 import { testRestore } from '#features/backups/api.ts'
+import { withRecordedSession } from '#features/history/api.ts'
 import {
   chooseData,
   fetchBackup,
@@ -22,7 +23,7 @@ import { observeHosts } from '#observe/hosts.ts'
 import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { withSession, type Session } from '#session/session.ts'
+import type { Session } from '#session/session.ts'
 import { describeBackup } from '../on-hosts/judge-backup.ts'
 import { checkRestore } from '../restore/obstacles.ts'
 import { withUpload } from '../restore/test-file.ts'
@@ -37,7 +38,7 @@ export type SnapshotTestOptions = CommonOptions & SourceOptions
 export function snapshotTest(source: string | undefined, options: SnapshotTestOptions): Promise<ExitCode> {
   return toExitCode(options, () =>
     withSourceArgument(source, options, ({ file, ...sourceArgs }) =>
-      withSession({ command: 'snapshot test' }, options, async (session) => {
+      withRecordedSession({ command: 'snapshot test' }, options, async (session) => {
         const observed = await observeHosts(session)
         if (file === undefined) await testBackup(session, observed, sourceArgs, options)
         else await testLocalFile(session, await file(session))

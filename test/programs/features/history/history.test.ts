@@ -7,11 +7,13 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { shellFile } from '#base/shell-file.ts'
 import { mergeHistories } from '#features/history/merge.ts'
 import { historyRecorder } from '#features/history/recorder.ts'
+import { appendEntry } from '#features/history/without-lock.ts'
 import type { Connection, Host, Locked, Script } from '#host/host.ts'
 import { takeLock } from '#host/shell/lock.ts'
 import { runBlocks } from '#host/shell/run.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { interpreters, localShell, runOptions } from '../../../unit/host/local-shell.ts'
+import { minimal, resolved } from '../../../unit/inventory/samples.ts'
 
 describe.skipIf(process.platform !== 'linux').each(interpreters)('the recorder under %s', (interpreter) => {
   const shell = localShell({ interpreter })
@@ -23,10 +25,10 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('the recorder u
     const later: Script[] = []
     const run: Host['run'] = (blocks, options) => {
       later.push(...blocks)
-      return runBlocks(shell, [{ text: blocks[0]?.text ?? '', args: [path, blocks[0]?.args?.[1] ?? ''] }], options)
+      return runBlocks(shell, [{ text: blocks[0]?.text ?? '', args: (blocks[0]?.args ?? []).with(0, path) }], options)
     }
     const connections = new Map([[shell.host, { kind: 'connected', host: { run } } as Connection]])
-    const cluster = { service: { name: 'etcd' } } as Cluster
+    const cluster = { service: { name: 'etcd' }, file: join(folder, 'inventory.ts') } as Cluster
     const token = '0123456789abcdef'
     const recorder = historyRecorder({ cluster, connections, command: 'up', id: token }, ['up'])
     const fence = { dir, token, holder: 'ana', log: { ...recorder, path } }
@@ -36,7 +38,7 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('the recorder u
       rmSync(folder, { recursive: true })
     })
     async function entries() {
-      const { blocks } = await runBlocks(shell, [{ text: readHistory, args: [path, dir] }], runOptions())
+      const { blocks } = await runBlocks(shell, [{ text: readHistory, args: [dir, path] }], runOptions())
       expect(blocks[0]?.code).toBe(0)
       return mergeHistories([blocks[0]?.stdout ?? ''], 'prod')
     }
@@ -120,6 +122,21 @@ describe.skipIf(process.platform !== 'linux').each(interpreters)('the recorder u
     await lock.release()
     expect(readFileSync(path, 'utf8').trim().split('\n')).toHaveLength(1001)
     expect(await results()).toEqual(['done'])
+  })
+
+  test('records an edit of the inventory that has changed no host', async () => {
+    const { recorder, entries } = scene()
+    await recorder.onApplied(resolved(minimal()), resolved(minimal({ tls: { caYears: 70 } })))
+    await recorder.end(0)
+    expect(await entries()).toMatchObject([{ result: 'done', changedKeys: ['tls.caYears'] }])
+  })
+
+  test('rotates a file that is written without the lock, and loses no line', async () => {
+    const { path } = scene()
+    for (const line of ['a', 'b', 'c', 'd'])
+      await runBlocks(shell, [{ text: appendEntry, args: [path, line, '3'] }], runOptions())
+    expect([`${path}.1`, path].map((file) => readFileSync(file, 'utf8'))).toEqual(['a\nb\nc\n', 'd\n'])
+    expect(statSync(path).mode & 0o777).toBe(0o600)
   })
 
   test('keeps the lock if the history cannot be written', async () => {
