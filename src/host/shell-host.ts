@@ -37,7 +37,7 @@ export interface HostMeans {
  */
 export function shellHost(
   name: string,
-  { target, ended, end, hostKeys }: Connected,
+  { target, ended, end, hostKeys, userKey }: Connected,
   escalation: Escalation,
   reports: Reports,
   operations: HostMeans,
@@ -74,6 +74,7 @@ export function shellHost(
     name,
     target: shell.target,
     hostKeys,
+    userKey,
     cost: shell.cost,
     async run(blocks, options) {
       // A `fence` proves that this run holds the host's lock. Its `keeper` has a hook for each script under that lock.

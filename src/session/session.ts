@@ -66,6 +66,8 @@ export interface Session {
   watched: WatchedStep[]
   /** Makes the exit code 4 instead of 0, for something that the command has warned of and could not finish. */
   needsAttention?(): void
+  /** Writes the run into the history of commands. Absent if the command only reads. */
+  recorder?: RunRecorder | undefined
   /**
    * Lets the command end by moving the leader back to `leaderZone`. The last call counts: it has the cluster as the
    * command has left it, and the reading of the hosts from then, if there is one.
@@ -165,6 +167,7 @@ export async function withSession(
       reveal,
       signal,
       fence,
+      recorder,
       keptLocks,
       on: selectedNodes,
       answer,

@@ -7,7 +7,7 @@ import { withoutNode } from '#inventory/without-node.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { recordNames } from '#preflight/unfinished.ts'
-import { recordApplied } from '../applied.ts'
+import { appliedCluster, describeSame, recordApplied } from '../applied.ts'
 import { recordRemovedHosts } from '../left-hosts.ts'
 import { readCommandsToEnd } from '../operation/ways-out.ts'
 import type { ChangeOptions } from '../options.ts'
@@ -138,12 +138,14 @@ export async function warnOfUnfinished(session: Session): Promise<void> {
  * shut down or replaced. An error does not fail the command, as the next run records them again.
  */
 async function recordMembers(
-  { cluster, state }: Session,
+  { cluster, state, recorder }: Session,
   observed: ObservedState,
   { scope, renewal, mixesReleases, joins, leaves }: ChangeRun,
 ): Promise<void> {
   const store = await state.openPki().catch(() => undefined)
   if (store?.records.formed === undefined) return
+  // Read this first, as it is valid only for the members that `pki/` had until now.
+  const before = await appliedCluster(cluster, store)
   await recordRemovedHosts(store, cluster, observed).catch(() => {})
   const members = membersToRecord(cluster, observed, store.records.formed.members)
   // With a shared `pki/` (`cluster.state`), a difference in SSH logins is not recorded. Otherwise two administrators
@@ -154,8 +156,10 @@ async function recordMembers(
   // Record the inventory as applied, except after two kinds of run that apply only a part of it: a repair during an
   // upgrade, which keeps the old release, and a renewal of old certificates (`lastThird`).
   const isRepairDuringUpgrade = mixesReleases === true && (joins ?? leaves) !== undefined
-  if (scope?.writes.includes('files') !== false && renewal?.lastThird !== true && !isRepairDuringUpgrade)
-    await recordApplied(store, cluster).catch(() => {})
+  if (scope?.writes.includes('files') === false || renewal?.lastThird === true || isRepairDuringUpgrade) return
+  await recordApplied(store, cluster).catch(() => {})
+  if (before.isRecorded && !describeSame(before.cluster, cluster))
+    await recorder?.onApplied(before.cluster, (await appliedCluster(cluster, store)).cluster)
 }
 
 function withoutLogins(members: readonly Node[]): string {
