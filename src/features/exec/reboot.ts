@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { DeployError, exitCode } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
 import { hostOf } from '#engine/observe.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import { runScript } from '#engine/run-script.ts'
@@ -19,11 +20,11 @@ interface Rebooting {
 
 /** Reboots a host, and waits until it answers with another boot ID. */
 export function reboot(run: Rebooting, node: Node): Promise<void> {
-  const { connections, emit, signal, fence } = run.session
+  const { cluster, connections, emit, signal, fence } = run.session
   const { name } = node
   return task(emit, { id: `reboot-${name}`, what: `${name}: reboot the host` }, async () => {
     const options = { what: 'reboot the host', signal, fence, timeoutMs: 30_000 }
-    const script = { text: 'systemctl reboot' }
+    const script = { text: rebootHost, args: [cluster.service.name] }
     // The shutdown may end the connection or the script before the answer arrives.
     const result = await runScript(hostOf(connections, name), script, options).catch(() => undefined)
     const failed = result?.code === 1
@@ -80,3 +81,5 @@ async function readPhase(
   if (code !== 0) throw new DeployError(scriptFailure(name, options.what, { code, stderr }))
   return phaseIn(stdout)
 }
+
+const rebootHost = shellFile(import.meta.url, './reboot-host.sh')

@@ -2,8 +2,7 @@
 
 unit=$3.service was_ready=$4 previous=$5
 . ../../steps/scripts/stop-unit.sh
-# This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
-answer=$(stop_unit 2>&1) || [ "$(systemctl show "$unit" -p MainPID)" = MainPID=0 ] || { echo "$answer" >&2; exit 1; }
+stop_unit
 systemctl reset-failed "$unit" 2>/dev/null || :
 (
 . ../../steps/rename-data.sh

@@ -18,10 +18,9 @@ for _ in 1 2 3 4 5 6 7 8 9 10; do
   sleep 1
 done
 if [ "$first" ] && lacks_members "$first"; then
-  # This fails for a unit that does not exist. The data of a member that still runs must not be renamed.
   unit=$3.service
   . ./stop-unit.sh
-  answer=$(stop_unit 2>&1) || case $(systemctl show "$unit" -p MainPID) in MainPID=[1-9]*) echo "$answer" >&2; exit 1 ;; esac
+  stop_unit
   # Check again, because the member could write until it stopped.
   if lacks_members "$first"; then (
   . ../rename-data.sh

@@ -8,7 +8,8 @@ write_unit() { # lines of the section Unit; those of the section Service come fr
   (umask 022; { printf '[Unit]\nDescription=defragmentation of %s\n%s\n\n[Service]\nType=oneshot\nTimeoutStartSec=0\nEnvironment=ETCDCTL_API=3\n' "$unit" "$1"; cat; } >"/run/systemd/system/$defrag")
   systemctl daemon-reload
 }
-# `Before` delays every start of the member until the end: etcd must not open a file that is about to be replaced.
+# `Before` delays every start of the member until the end: etcd must not open a file that is about to be replaced. A start by
+# another unit cancels the job of the stop, so that is repeated.
 write_defrag_unit() { # the job for the member afterwards: start or stop
   ed_choose_sync
   record_dependents
@@ -16,7 +17,7 @@ write_defrag_unit() { # the job for the member afterwards: start or stop
   # For systemd, a backslash in a command line begins an escape.
   [ "$1" = stop ] || afterwards="start -- $unit $(dependents_to_start | sed 's/\\/&&/g' | tr '\n' ' ')"
   write_unit "Before=$unit" <<UNIT
-ExecStart=$systemctl stop $unit $alone
+ExecStart=$(command -v timeout) 150 /bin/sh -c 'until $systemctl stop $unit $alone; do sleep 0.1; done'
 ExecStart=$systemctl --no-block $afterwards
 ExecStart=/bin/sh -c 'rm -f $data_dir/member/snap/db.tmp*'
 ExecStart=$runuser -u $user -g $group -- $tool defrag --data-dir $data_dir

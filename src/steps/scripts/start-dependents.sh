@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154 # stop-unit.sh and read-member-arguments.sh set the variables
 
 start_dependents() {
-  [ -f "$dependents_record" ] || return 0
+  if [ -f "$record_over_reboot" ]; then dependents=$(cat "$record_over_reboot"); elif [ ! -f "$dependents_record" ]; then return 0; fi
   # A unit that has ended with success, such as a job that ran at the time, is done.
   is_down() { case " $(systemctl show -p ActiveState -p SubState -- "$1" | tr '\n' ' ')" in *=failed* | *=auto-restart*) ;; *) false ;; esac; }
   started='' failed_units=''
@@ -16,6 +16,6 @@ start_dependents() {
   [ -z "$started" ] || sleep 2
   for other in $started; do ! is_down "$other" || failed_units="$failed_units $other"; done
   # Also after a failure, which the user now knows: a broken client must not block later repairs.
-  rm -f -- "$dependents_record"
+  rm -f -- "$dependents_record" "$record_over_reboot"
   [ -z "$failed_units" ] || { echo "#@ dependents-down$failed_units"; return 1; }
 }

@@ -4,6 +4,8 @@
 . ../../observe/member/dependents.sh
 
 dependents_record=${ed_lock_dir:-/nonexistent}/dependents stopped_mark=${ed_lock_dir:-/nonexistent}/stopped-by-a-run
+# shellcheck disable=SC2034 # For reboot-host.sh and start-dependents.sh
+record_over_reboot=/var/lib/etcd-deploy/${unit%.service}/dependents
 # With this option, systemd passes a stop or restart on to no unit. Only those with BindsTo= still follow a stop.
 alone=--job-mode=ignore-requirements
 
@@ -36,7 +38,19 @@ keep_stopped() {
 }
 allow_start() { [ ! -e "$stopped_mark" ] || rm -f -- "$stopped_mark" "/run/systemd/system/$unit.d/stopped.etcd-deploy.conf"; }
 
-stop_unit() { record_dependents && keep_stopped && systemctl stop "$unit" "$alone" && forget_spared_dependents; }
+stop_unit() { record_dependents && keep_stopped && await_stop && forget_spared_dependents; }
+# Each start of a unit that wants the member cancels the job of the stop, although the process goes on to end.
+await_stop() {
+  _tries=20
+  until _answer=$(systemctl stop "$unit" "$alone" 2>&1); do
+    case $(systemctl show "$unit" -p ActiveState) in
+    *=inactive | *=failed) return 0 ;;
+    *=deactivating) ;;
+    *) [ "$_tries" -gt 0 ] || { printf '%s\n' "$_answer" >&2; return 1; }; _tries=$((_tries - 1)) ;;
+    esac
+    sleep 0.1
+  done
+}
 
 # Prints the names of the units that must run once the member does.
 dependents_to_start() { { stopped_dependents "$dependents_record"; printf '%s\n' "${dependents:-}"; } | sed -n 's/ [0-9]*$//p' | sort -u; }

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 
 import { coded } from '../../facts.ts'
 import { debianMissing } from '../../lab/debian.ts'
@@ -7,6 +7,7 @@ import { databaseSizes, fragment, smallQuota, untilFree } from '../maintain/frag
 import { dependentUnits, installScript, processesOf, startCrashingClient } from '../support/dependent-units.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectStillLeads, installPatroni, startPatroni } from '../support/patroni.ts'
+import { allowReboots } from '../support/reboots.ts'
 import { eventsOf, eventText, expectDone, expectOutcome } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
 import { members, readSettingsFor } from './programs.ts'
@@ -89,6 +90,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
 
   test('maintain defragments, and stops no unit', async () => {
     const boundAtFirst = await processesOf('node2', bound)
+    await hostOutput('node3', startCrashingClient)
     await fragment()
     await untilFree()
     const run = await site.run('maintain')
@@ -96,6 +98,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
       eventsOf(run, 'change-end').filter(({ what }) => what.includes('defragment')),
       eventText(run),
     ).toHaveLength(3)
+    await hostOutput('node3', 'systemctl stop app-wants')
     for (const { dbSize } of await databaseSizes()) expect(dbSize).toBeLessThan(8e6)
     await expectAllRun()
     expect(await processesOf('node2', bound)).toEqual(boundAtFirst)
@@ -152,6 +155,13 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
     expect(Object.values(await processesOf('node2', all))).not.toContain(0)
     await expectDone(site.run('status'))
     sparedAtFirst = await spared()
+  })
+
+  test('after a reboot, they run before the command ends, also one that is not enabled', async () => {
+    onTestFinished(allowReboots(['node3']))
+    await hostOutput('node3', 'systemctl disable -q app-part')
+    await expectDone(site.run(['exec', '--rolling', '--reboot', '--on', 'node3']))
+    expect(Object.values(await processesOf('node3', unbound))).not.toContain(0)
   })
 
   test('a restore and a replacement put them back too', async () => {

@@ -8,6 +8,6 @@ keep_stopped
 systemctl stop --no-block "$unit" "$alone"
 sleep 0.2
 systemctl kill -s KILL "$unit" 2>/dev/null || :
-systemctl stop "$unit" "$alone"
+await_stop
 forget_spared_dependents
 systemctl reset-failed "$unit" 2>/dev/null || :
