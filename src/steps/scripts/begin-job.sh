@@ -1,6 +1,7 @@
 # Starts or restarts the unit with systemctl in the background. It ends only once the member reports READY, which needs quorum and thus
 # other members. As long as it runs, the unit need not be polled ten times a second. If it is killed, the job of systemd continues.
 
+. ./stop-unit.sh
 waiting=
 begin_job() { # start or restart
   stop_waiting

@@ -1,7 +1,6 @@
 # The functions for starting or restarting a member. One command on the host also waits for the member, which saves round trips. A restart
 # is one job of systemd, so that the member starts again even if the connection to the controller is lost in between.
 . ./read-member-arguments.sh
-. ./stop-unit.sh
 . ./start-dependents.sh
 . ./begin-job.sh
 . ./check-http.sh

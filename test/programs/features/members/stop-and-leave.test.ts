@@ -7,11 +7,15 @@ import { shellFile } from '#base/shell-file.ts'
 import { putPrograms, runHere, temporaryFolder } from '../../../unit/steps/local-script.ts'
 
 const text = shellFile(import.meta.url, '../../../../src/features/members/stop-and-leave.sh')
-const removal = ['http://a move-leader b2', 'stop etcd.service', 'http://c member remove a1']
+const removal = [
+  'http://a move-leader b2',
+  'stop etcd.service --job-mode=ignore-requirements',
+  'http://c member remove a1',
+]
 
 test.for<[string, string, string[]]>([
   ['hands over, stops, and is removed through another', 'nothing', removal],
-  ['starts again if the removal fails', '*member*', [...removal, '--no-block start etcd.service']],
+  ['starts again if the removal fails', '*member*', [...removal, 'start --no-block -- etcd.service']],
   ['keeps running if a voter of the quorum does not answer', 'http://c*', []],
 ])('a leaving leader %s', async ([, failing, expected]) => {
   const folder = await temporaryFolder(onTestFinished)
