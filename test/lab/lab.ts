@@ -10,6 +10,7 @@ import { clearLeftovers } from './leftovers.ts'
 import { endShells, onHost } from './on-host.ts'
 import { engineWasKilled, stopEngine } from './own-engine.ts'
 import { LabError } from './process.ts'
+import { createShare } from './share.ts'
 import { ensureState, forgetClusters, forgetLearnedKeys } from './state.ts'
 import { currentSuite, defaultSuite, recordSuite, type Suite } from './suites.ts'
 
@@ -66,11 +67,12 @@ export async function labUp({
 
 /**
  * Creates these hosts again, or all existing ones. This also deletes the demo's pki/. With `onDisks`, their files are on loop devices, so
- * that `cutPower` loses what was not synced. With `suite`, these hosts have another system until they are created again.
+ * that `cutPower` loses what was not synced. With `suite`, these hosts have another system until they are created again. With `share`,
+ * they all mount one empty directory at that path.
  */
 export async function labReset(
   names?: HostName[],
-  { onDisks = false, suite = currentSuite() } = {},
+  { onDisks = false, suite = currentSuite(), share = '' } = {},
 ): Promise<HostName[]> {
   ensureState()
   const wanted = names ?? (await existing())
@@ -80,8 +82,10 @@ export async function labReset(
   const files = [
     ...(suite === currentSuite() ? [] : await cgroupFiles(suite)),
     ...(onDisks ? [await createHostDisks(wanted, image)] : []),
+    ...(share === '' ? [] : [createShare(wanted, share)]),
   ]
   await start(wanted, image, wanted, files)
+  if (share !== '' && wanted[0] !== undefined) await onHost(wanted[0], `find ${share} -mindepth 1 -delete`)
   return wanted
 }
 

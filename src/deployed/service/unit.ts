@@ -156,8 +156,10 @@ function missingDataGuard(cluster: HostCluster): string {
   // directories.
   const hasWal = `ls ${walDirOf(cluster) ?? `${data}/member/wal`}/*.wal >/dev/null 2>&1`
   const where = wal === undefined ? data : `${data} and ${wal}`
+  // `up` creates the directory of the marker before the first start. If that is gone too, as after `rm -r /var/lib/etcd*`,
+  // it is unknown whether the member was ready.
   return (
-    `[ ! -e ${layout.wasReady} ] || { [ -d ${data}/member/snap ] && ${hasWal}; } || ` +
+    `{ [ -d ${layout.readyDir} ] && [ ! -e ${layout.wasReady} ]; } || { [ -d ${data}/member/snap ] && ${hasWal}; } || ` +
     `{ echo "${missingDataMessage} ${where}; is a file system not mounted?" >&2; exit 1; }`
   )
 }

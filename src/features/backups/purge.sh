@@ -7,7 +7,8 @@ directory=$1 cluster=$2; shift 2
 . ./info/catalog.sh
 
 kind_of() { # backup without its ending
-  read_info "$1"
+  # Another host may delete the same files on a shared disk.
+  read_info "$1" || [ ! -e "$1.info" ]
   if [ "${i_cluster:-$cluster}" != "$cluster" ]; then kind=foreign
   elif [ -z "$i_default" ]; then kind=configured
   # A user has renamed a backup whose name does not begin with its time, to keep it.

@@ -23,7 +23,7 @@ const untilStarted = 'for _ in $(seq 50); do systemctl list-jobs | grep -q servi
 export async function expectAllSaved(site: Site, hosts: readonly NodeName[]): Promise<void> {
   await Promise.all(hosts.map((host) => hostOutput(host, holdJournalTimer)))
   // The job does not sync the removal of its scratch directory, as its next run begins with that.
-  const changed = await changedByBlackout(site.folder, hosts, ['/var/backups/*/journal/.work'])
+  const changed = await changedByBlackout(site.folder, hosts, ['/var/backups/*/journal/.host-*/.work'])
   await Promise.all(hosts.map((host) => hostOutput(host, releaseJournalTimer)))
   expect(changed, `files before (-) and after (+) the power cut:\n${changed.join('\n')}\n`).toEqual([])
 }

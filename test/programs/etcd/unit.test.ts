@@ -61,6 +61,15 @@ describe.skipIf(process.platform !== 'linux')('a member that was ready before', 
     },
   )
 
+  test('does not start if its marker was deleted together with its data', () => {
+    const { becomesReady, starts, lose } = scene()
+    becomesReady()
+    lose('/var/lib/etcd-deploy')
+    expect(starts().status).toBe(0)
+    lose('/srv/data/member')
+    expect(starts().status).toBe(1)
+  })
+
   test('is the only one that needs data: a new member starts without any', () => {
     const { starts, lose } = scene()
     lose('/srv/data/member')

@@ -37,6 +37,7 @@ const revisions = [
   'fa0436681d8411c7',
   'fa422256cbcd7f62',
   'cf5d530919f7d760',
+  '9d068d76c2bb1a3d',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

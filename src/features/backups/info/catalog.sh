@@ -33,9 +33,13 @@ is_future() { stamp_of "$1"; [ "$stamp" -gt "$horizon" ]; }
 read_clock() { horizon=$(date -u -d '15 minutes' +%Y%m%d%H%M%S); }
 read_clock
 
-by_date() { # directory of one cluster. Prints the names of its backups, the latest first
+# Hosts may share the directory, so the name of each file ends with its node. A host leaves the files of the other nodes alone. Those of a
+# former node count as its own, so that they expire too.
+is_own() { case " ${other_nodes:-} " in *" $1 "*) return 1 ;; esac; } # node
+by_date() { # directory of one cluster. Prints the names of this host's backups, the latest first
   for listed in "$1"/[0-9]*Z-*.info; do
-    if [ -e "${listed%.info}.db" ]; then listed=${listed##*/}; echo "${listed%.info}"; fi
+    listed=${listed##*/}; listed=${listed%.info}
+    if is_own "${listed#*Z-}" && [ -e "$1/$listed.db" ]; then echo "$listed"; fi
   done | sort -r
 }
 # The revision shows which data is newer, also if a clock was wrong.
@@ -57,5 +61,8 @@ last_tested() { # directory of one cluster
 present_folder() {
   if [ -e "$formed" ]; then sed -n "s|.*\"clusterId\": *\"0*\([0-9a-f][0-9a-f]*\)\".*|$directory/\1|p" "$formed"; return; fi
   # shellcheck disable=SC2012 # The names are hexadecimal
-  ls -dt "$directory"/*/ 2>/dev/null | sed -n '1s|/$||p'
+  ls -dt "$directory"/*/ 2>/dev/null | while read -r listed; do
+    # Another cluster may use the same directory.
+    grep -hs '^cluster=' "$listed"*.info | grep -qvxF "cluster=$cluster" || { echo "${listed%/}"; break; }
+  done
 }

@@ -20,9 +20,9 @@ copy_files() { # name of a backup
   run_copy "$1.db"
   # Only the description tells which journal continues a copy. Without a journal, a command may rely on getting only databases.
   if [ "${journal_every:-}" ]; then
-    copied_description "$1" >"$folder/.info.part"
-    copy_beside "$folder/.info.part" "$cluster-$1.info"
-    rm -f "$folder/.info.part"
+    copied_description "$1" >"$folder/.info.$1.part"
+    copy_beside "$folder/.info.$1.part" "$cluster-$1.info"
+    rm -f "$folder/.info.$1.part"
   fi
   if [ -f "${shared_state:-}" ]; then copy_beside "$shared_state" "$cluster-$1.state.age"; fi
 }
@@ -48,7 +48,7 @@ copy_beside() { # file, name of its copy
 # Copies all that a restore needs at once: backups, their descriptions, the journal after them, and the shared state. The path is the same
 # in each run of a job, so that a program that keeps versions of a directory reads only the new files.
 copy_directory() { # job, names of backups with the newest first, if any
-  outgoing=$folder/.copy.$1 code=0
+  outgoing=$folder/.copy.$1-$node code=0
   (
     fill_directory "$2" || fail "cannot prepare the copy in $outgoing"
     file=$outgoing name=$cluster-$(date -u +%Y-%m-%dT%H-%M-%SZ)-$node-$1

@@ -117,14 +117,17 @@ make_room() { # directory of one cluster, size of the database in KiB
   give_up_until "$needed"
   # The new backup has newer data than the whole journal.
   if [ "$(segments "$1")" ] && [ $(($(free_in "$directory") + borrowed)) -lt "$needed" ]; then
-    find "$1/journal" -name '*.journal.gz' -delete
+    for each in $(segments "$1"); do rm -f -- "$1/journal/$each"; done
     echo 'removed the journal: the disk is too small for it and a new backup'
   fi
 }
 
-# Runs that were killed have left these. Another cluster may use the same directory, and a test takes less than a day.
+# Runs that were killed have left these. Other hosts and clusters may use the same directory, and a test takes less than a day.
 remove_incomplete() { # directory of one cluster
-  rm -f "$1"/.*.part
-  for info in "$1"/*.info; do [ -e "${info%.info}.db" ] || rm -f "$info"; done
+  for left in "$1"/.*.part "$1"/*.info; do
+    writer=${left##*/}; writer=${writer#*Z-}; writer=${writer%.info}; writer=${writer%.part}
+    # etcdctl adds a second `.part`.
+    if is_own "$writer" && is_own "${writer%.part}" && [ ! -e "${left%.info}.db" ]; then rm -f "$left"; fi
+  done
   find "$directory" -mindepth 2 -maxdepth 2 \( -name '.*.part' -o -name '.test.*' -o -name '.copy.*' \) -mmin +1500 -exec rm -rf {} + || :
 }

@@ -55,6 +55,7 @@ export function backupSettings(cluster: HostCluster, node: Node): string {
     formed: layout.formed,
     own: localClientUrl(cluster, node),
     others: others.join(' '),
+    other_nodes: nodes.flatMap((other) => (other.name === node.name ? [] : other.name)).join(' '),
     keep_last: String(backup.keep.last),
     keep_daily: String(backup.keep.daily),
     keep_weekly: String(backup.keep.weekly),

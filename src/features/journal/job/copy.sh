@@ -10,18 +10,18 @@ copy_journal() { if [ "$copies" = directory ]; then copy_with_backup; else copy_
 copy_segments() {
   segments "$folder" >"$work/all"
   # The list forgets the segments that were removed.
-  { grep -sxFf "$work/all" "$journal/copied" || :; } >"$work/copied"
-  mv -f "$work/copied" "$journal/copied"
+  { grep -sxFf "$work/all" "$notes/copied" || :; } >"$work/copied"
+  mv -f "$work/copied" "$notes/copied"
   deadline=$(($(date +%s) + 60))
   # shellcheck disable=SC2013 # The names have no spaces
-  for segment in $(grep -vxFf "$journal/copied" "$work/all"); do
+  for segment in $(grep -vxFf "$notes/copied" "$work/all"); do
     if [ "$segment" = "$newest" ] && ! is_full "$segment"; then copy_open; continue; fi
     # The next run must not come late because many copies are left.
     [ "$(date +%s)" -le "$deadline" ] || return 0
     [ ! -e "$journal/$segment" ] || copy_beside "$journal/$segment" "$cluster-$segment"
-    echo "$segment" >>"$journal/copied"
+    echo "$segment" >>"$notes/copied"
   done
-  touch "$journal/all-copied"
+  touch "$notes/all-copied"
 }
 
 copy_open() {
@@ -42,15 +42,15 @@ copy_with_backup() {
     copy_directory journal "$base"
     note_copied
   fi
-  touch "$journal/all-copied"
+  touch "$notes/all-copied"
 }
 
 # An idle cluster also has news after each backup, as only a segment tells a restore that no writes followed that backup.
 has_news() {
   read_name "$newest"
   turn=b copied_last='' newest_last=$s_last
-  [ ! -e "$journal/open-copy" ] || read -r turn copied_last <"$journal/open-copy" || :
-  [ "$copied_last" != "$newest_last" ] || [ -e "$journal/uncopied-leases" ] ||
-    [ "$(find "$folder" -ignore_readdir_race -maxdepth 1 -name '*.db' -newer "$journal/open-copy")" ]
+  [ ! -e "$notes/open-copy" ] || read -r turn copied_last <"$notes/open-copy" || :
+  [ "$copied_last" != "$newest_last" ] || [ -e "$notes/uncopied-leases" ] ||
+    [ "$(find "$folder" -ignore_readdir_race -maxdepth 1 -name "*-$node.db" -newer "$notes/open-copy")" ]
 }
-note_copied() { echo "$turn $newest_last" >"$journal/open-copy"; rm -f "$journal/uncopied-leases"; }
+note_copied() { echo "$turn $newest_last" >"$notes/open-copy"; rm -f "$notes/uncopied-leases"; }

@@ -3,10 +3,10 @@
 # shellcheck disable=SC2154 # save.sh and members.sh set the variables
 # Writes the lines for the segment to `leases`, and the IDs that are left to `pending`, both in the directory `work`.
 ask_leases() {
-  touch "$work/fields" "$journal/pending-leases"
+  touch "$work/fields" "$notes/pending-leases"
   # The random order lets the hosts ask for different leases.
   sed -n 's/^"lease"://p' "$work/fields" | sort -u | while read -r lease; do printf '%016x\n' "$lease"; done |
-    grep -vxFf "$journal/pending-leases" | shuf | cat "$journal/pending-leases" - >"$work/pending"
+    grep -vxFf "$notes/pending-leases" | shuf | cat "$notes/pending-leases" - >"$work/pending"
   [ -s "$work/pending" ] && call "$from" 5 lease list || return 0
   printf '%s\n' "$answer" | grep -xFf - "$work/pending" >"$work/queue" || :
   deadline=$(($(date +%s) + 5)) asked=0

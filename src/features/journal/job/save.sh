@@ -29,7 +29,8 @@ find_end() {
     last=$s_last
     [ "$last" -le "$target" ] || fail "${from%%=*} has only revision $target, but $journal has $last; to check its data: etcd-deploy status --deep"
     if is_near "$last"; then
-      is_full "$newest" || { [ "$s_after" != "$s_last" ] && [ $((now - s_from)) -ge 3600 ]; } || open=$newest
+      # Several hosts could continue the segment of a former node at once.
+      [ "$s_node" != "$node" ] || is_full "$newest" || { [ "$s_after" != "$s_last" ] && [ $((now - s_from)) -ge 3600 ]; } || open=$newest
       return 0
     fi
     echo "this host is $((target - last)) revisions behind, and reading them all would stall the writes of ${from%%=*}" >&2
@@ -82,10 +83,10 @@ save() {
   sync_files "$work/new" "$work/pending"
   newest=$cluster_id-$after-$target-$began-$now-$(sum_of "$work/new")-$node.journal.gz
   mv "$work/new" "$journal/$newest"
-  mv -f "$work/pending" "$journal/pending-leases"
-  sync_files "$journal"
+  mv -f "$work/pending" "$notes/pending-leases"
+  sync_files "$journal" "$notes"
   [ -z "$open" ] || rm -f "$journal/$open"
-  [ ! -s "$work/leases" ] || touch "$journal/uncopied-leases"
+  [ ! -s "$work/leases" ] || touch "$notes/uncopied-leases"
   [ "$last" = "$target" ] || echo "saved revisions $((last + 1)) to $target from ${from%%=*}"
 }
 
@@ -97,13 +98,21 @@ close_gap() {
   has_room=$(($(free_in "$directory") >= $(reserve_in "$directory" "$(database_size)") + $(database_size)))
   # A backup that has failed would fail again in each run, unless the disk has room now.
   attempt="$gap $base $has_room"
-  if grep -qsxF "$attempt" "$journal/backup-tried" && is_younger "$journal/backup-tried" 600; then return 0; fi
-  echo "$attempt" >"$journal/backup-tried"
+  if grep -qsxF "$attempt" "$notes/backup-tried" && is_younger "$notes/backup-tried" 600; then return 0; fi
+  echo "$attempt" >"$notes/backup-tried"
   # Of the backups for gaps, only one in each interval counts for `keep`. So frequent gaps cannot push out the older backups.
-  if ! is_younger "$journal/backup-started" "$backup_every"; then touch "$journal/backup-started"
-  elif [ "$(time_of "$folder/$base.db")" -ge "$(time_of "$journal/backup-started")" ]; then record "$folder/$base" interim=yes; fi
+  if ! is_younger "$notes/backup-started" "$backup_every"; then touch "$notes/backup-started"
+  elif [ "$(time_of "$folder/$base.db")" -ge "$(time_of "$notes/backup-started")" ]; then record "$folder/$base" interim=yes; fi
   echo "this host lacks revisions $gap, so it starts a new backup"
   systemctl start --no-block "$backup_unit" || echo "$backup_unit could not be started" >&2
+}
+
+# Earlier releases kept these beside the segments.
+take_old_notes() {
+  mkdir -p "$notes"
+  for note in copied all-copied open-copy uncopied-leases pending-leases backup-tried backup-started; do
+    [ ! -e "$journal/$note" ] || mv -f "$journal/$note" "$notes/" || :
+  done
 }
 
 is_younger() { since=$((now - $(time_of "$1"))); [ "${since#-}" -lt "$2" ]; } # file, seconds
@@ -115,7 +124,7 @@ journal_metrics() { # directory of one cluster
   newest=$(segments "$1" | tail -n 1)
   [ -z "$newest" ] || read_name "$newest"
   echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"saved\"} $s_to"
-  echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"copied\"} $(time_of "$1/journal/all-copied")"
+  echo "$metric{etcd_cluster=\"$cluster\",member=\"$node\",kind=\"copied\"} $(time_of "$1/journal/.host-$node/all-copied")"
 }
 
 metrics=${metrics%-backup.prom}-journal.prom folder=$(present_folder) work=''
@@ -124,7 +133,10 @@ trap 'exit 1' HUP INT TERM
 find_member
 folder=$directory/$cluster_id now=$((now_ms / 1000))
 journal=$folder/journal
-work=$journal/.work
+# Hosts may share the directory, so each has its own for what it remembers between runs.
+notes=$journal/.host-$node
+work=$notes/.work
+[ -d "$notes" ] || take_old_notes
 rm -rf "$work"
 mkdir -p "$work"
 keep_reserve

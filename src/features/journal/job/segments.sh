@@ -2,8 +2,11 @@
 # the segment leads from one revision to another, and has the runs between two times. read/segment.ts reads the same names.
 
 # shellcheck disable=SC2034,SC2154 # catalog.sh and the scripts that source this set and use variables
-segments() { # directory of one cluster. Prints the names, the oldest first
-  for listed in "$1"/journal/*.journal.gz; do [ ! -e "$listed" ] || echo "${listed##*/}"; done | sort -t - -k3,3n -k2,2n -k5,5n
+segments() { # directory of one cluster. Prints the names of this host's segments, the oldest first
+  for listed in "$1"/journal/*.journal.gz; do
+    read_name "${listed##*/}"
+    if is_own "$s_node" && [ -e "$listed" ]; then echo "${listed##*/}"; fi
+  done | sort -t - -k3,3n -k2,2n -k5,5n
 }
 read_name() {
   rest=${1#*-}
@@ -11,10 +14,15 @@ read_name() {
   s_last=${rest%%-*} rest=${rest#*-}
   s_from=${rest%%-*} rest=${rest#*-}
   s_to=${rest%%-*} rest=${rest#*-}
-  s_sum=${rest%%-*}
+  s_sum=${rest%%-*} rest=${rest#*-}
+  s_node=${rest%.journal.gz}
 }
 sum_of() { sha256sum <"$1" | cut -c1-16; }
-journal_kib() { if [ -d "$1/journal" ]; then du -sk "$1/journal" 2>/dev/null | cut -f 1; else echo 0; fi; }
+journal_kib() { # directory of one cluster
+  # A run may replace the newest segment meanwhile.
+  segments "$1" | { cd "$1/journal" && xargs -r du -k --; } 2>/dev/null |
+    { total=0; while read -r kib _; do total=$((total + kib)); done; echo "$total"; }
+}
 
 # A damaged segment becomes a gap, which a new backup closes. A run may have replaced the newest segment meanwhile.
 is_intact() { # directory of one cluster, name

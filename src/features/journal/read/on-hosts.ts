@@ -3,6 +3,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { hostOf } from '#engine/observe.ts'
 import { runScript } from '#engine/run-script.ts'
 import type { Cluster } from '#inventory/model.ts'
+import { listedOnce } from '#observe/disk/listed-once.ts'
 import { readUnlessHanging } from '#observe/disk/unless-hanging.ts'
 import type { Session } from '#session/session.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -72,14 +73,15 @@ export function notListedText(cause: string): string {
   return `its journal could not be listed: ${cause}`
 }
 
-export function readHostJournals(context: Context): Promise<HostJournal[]> {
+export async function readHostJournals(context: Context): Promise<HostJournal[]> {
   const { cluster, connections, signal } = context
-  if (cluster.backup?.journalS === undefined) return Promise.resolve([])
+  if (cluster.backup?.journalS === undefined) return []
   const { directory } = cluster.backup
-  const script = { text: listScript, args: [directory, journalUnit(cluster)] }
   const options = { what: 'list the journal', signal, timeoutMs: 30_000 }
-  return Promise.all(
+  const hosts = await Promise.all(
     connectedHosts(context).map(async (host) => {
+      const others = cluster.nodes.flatMap(({ name }) => (name === host ? [] : name))
+      const script = { text: listScript, args: [directory, journalUnit(cluster), host, others.join(' ')] }
       const askedMs = Date.now()
       const { code, stdout, stderr } = await readUnlessHanging(
         hostOf(connections, host),
@@ -93,6 +95,15 @@ export function readHostJournals(context: Context): Promise<HostJournal[]> {
       }
     }),
   )
+  // The rest of a name changes with each run, so two hosts may have listed the open segment under different names.
+  const kept = listedOnce(
+    new Map(hosts.map(({ host, segments }) => [host, segments])),
+    ({ file, clusterId, after }) => {
+      const writer = segmentOf(file, 0)?.node ?? ''
+      return { key: `${clusterId} ${after} ${writer}`, writer }
+    },
+  )
+  return hosts.map((each) => ({ ...each, segments: kept.get(each.host) ?? [] }))
 }
 
 export function journalUnit({ service }: Pick<Cluster, 'service'>): string {

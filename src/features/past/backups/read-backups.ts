@@ -5,6 +5,7 @@ import { hostOf } from '#engine/observe.ts'
 import { warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { listedOnce } from '#observe/disk/listed-once.ts'
 import { readUnlessHanging } from '#observe/disk/unless-hanging.ts'
 import type { Session } from '#session/session.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -67,10 +68,10 @@ export function refuseUnknown(unread: readonly UnreadHost[], what: string): void
 }
 
 /** Lists the backups of each host. A host that cannot list them gets an entry with the reason, `notListed`. */
-export function readBackupHosts({ cluster, connections, signal }: Context): Promise<BackupHost[]> {
+export async function readBackupHosts({ cluster, connections, signal }: Context): Promise<BackupHost[]> {
   const { directory } = requireBackupSettings(cluster)
   const options = { what: 'list the backups', signal, timeoutMs: 30_000 }
-  return Promise.all(
+  const hosts = await Promise.all(
     [...connections].map(async ([host, connection]): Promise<BackupHost> => {
       if (connection.kind !== 'connected') return { host, notListed: connection.error.message, isUnreachable: true }
       const { data, wal = '' } = clusterOn(cluster, host).paths
@@ -85,6 +86,15 @@ export function readBackupHosts({ cluster, connections, signal }: Context): Prom
       }
     }),
   )
+  // A user may give different backups the same name.
+  const kept = listedOnce(
+    new Map(hosts.flatMap((each) => ('backups' in each ? [[each.host, each.backups]] : []))),
+    ({ clusterId, name, time, revision, sizeBytes }) => ({
+      key: [clusterId, name, time, revision, sizeBytes].join(' '),
+      writer: name.replace(/^.*?Z-/, ''),
+    }),
+  )
+  return hosts.map((each) => ('backups' in each ? { ...each, backups: kept.get(each.host) ?? [] } : each))
 }
 
 export function backupListing(hosts: readonly BackupHost[]): BackupListing {

@@ -100,6 +100,26 @@ test('the backup after a restore gives up none of the earlier cluster', async ()
   expect(await left(backups, 'folder=$directory/b restore=latest; give_up_until 9')).toEqual([1, 2])
 })
 
+test.each(['remove_old "$folder"', 'give_up_until 9'])(
+  '%s leaves the backups of another node alone',
+  async (command) => {
+    const backups: Saved[] = [
+      [1, 3],
+      [2, 2],
+      [3, 1],
+    ]
+    expect(await left(backups, `other_nodes='node1 node2'; ${command}`)).toEqual([1, 2, 3])
+    expect(await left(backups, `other_nodes='node10 1'; ${command}`)).not.toContain(3)
+  },
+)
+
+test('a host without its marker does not take the directory of another cluster for its own', async () => {
+  const backups: Saved[] = [1, 2, 3].map((days) => [days, 9 - days, 'cluster=other'])
+  const tidy = 'formed=$1/none; found=$(present_folder); [ -z "$found" ] || remove_old "$found"'
+  expect(await left(backups, tidy)).toEqual([1, 2, 3])
+  expect(await left(backups, `cluster=other; ${tidy}`)).toEqual([1, 2])
+})
+
 test.each([
   [['cp', '{file}', '/mnt/nfs/{name}'], ['/mnt/nfs']],
   [['cp', '{file}', '/mnt/nfs/etcd-{name}.copy'], ['/mnt/nfs']],
