@@ -1,6 +1,6 @@
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, Endpoints } from '#inventory/model.ts'
-import { sshTargetAfterMove, type Move } from '#inventory/move.ts'
+import type { Move } from '#inventory/move.ts'
 import { isLoopbackHost } from '#inventory/network/urls.ts'
 import { endpointsOn } from '#observe/configured-endpoints.ts'
 import { memberNameOn } from '#observe/members.ts'
@@ -31,21 +31,19 @@ export function checkMoves(cluster: Cluster, moves: readonly Move[], observed: O
  * Refuses if the host at the new address runs another member of this cluster. SSH does not notice the mix-up, as
  * known_hosts has the key of that host too.
  */
-function checkSameMember(cluster: Cluster, move: Move, observed: ObservedState): Problem[] {
-  const { node, to } = move
+function checkSameMember(cluster: Cluster, { node, to }: Move, observed: ObservedState): Problem[] {
   const hostState = reached(observed, node)
   const name = hostState && memberNameOn(cluster, hostState)
   if (hostState === undefined || name === undefined || name === node) return []
   // SSH tries the address in the inventory first. A floating address, or a new lease, may have moved it to another host.
-  const ssh = cluster.nodes.find((each) => each.name === node)?.ssh
-  const newHost = ssh && sshTargetAfterMove(ssh, move).host
-  const has = (wanted: string | undefined): boolean => hostState.addresses.some(({ address }) => address === wanted)
-  if (ssh !== undefined && !has(to.peer.address) && !has(newHost) && (has(ssh.host) || ssh.host !== newHost))
+  const present = cluster.nodes.find((each) => each.name === node)?.ssh.host ?? ''
+  const has = (wanted: string): boolean => hostState.addresses.some(({ address }) => address === wanted)
+  if (![to.peer.address, to.client.address].some((address) => address === present || has(address)))
     return refusalOn(node, {
       code: 'host-of-another',
-      message: `${has(ssh.host) ? ssh.host : `${ssh.host} or ${newHost}`} leads to the host of ${name}, not to that of ${node}`,
-      tried: `SSH to ${ssh.host} for ${node}`,
-      next: `set ssh: { host: '${newHost === ssh.host ? to.peer.address : newHost}' } for ${node} in the inventory, if that is its own address; then run the same command again`,
+      message: `${has(present) ? present : `${present} or ${to.peer.address}`} leads to the host of ${name}, not to that of ${node}`,
+      tried: `SSH to ${present} for ${node}`,
+      next: `set ssh: { host: '${to.peer.address}' } for ${node} in the inventory, if that is its own address; then run the same command again`,
     })
   return refusalOn(node, {
     code: 'host-of-another',

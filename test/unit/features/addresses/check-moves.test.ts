@@ -73,7 +73,8 @@ test.each<[string, Move[], Record<string, Partial<ReachedHost>>, Facts]>([
   ],
   [
     'an old address that has moved to the host of another member',
-    [move('node2', { address: '10.0.0.9' })],
+    // The present endpoints were read on the wrong host, too.
+    [{ ...move('node2', { address: '10.0.0.9' }), from: move('node3', {}).from }],
     { node2: on('10.0.0.2', { files: new Map([['/etc/etcd/etcd.env', file('ETCD_NAME=node3\n')]]) }) },
     { ...coded('host-of-another', '10.0.0.2', 'node3', 'node2'), next: [expect.stringContaining("host: '10.0.0.9'")] },
   ],
