@@ -1,3 +1,4 @@
+import { DeployError } from '#base/errors.ts'
 import { manual } from '#base/manual.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { Cluster, Node } from '#inventory/model.ts'
@@ -44,7 +45,12 @@ export async function withUnmanagedMembers(
   const lending = { ...context, onLendingError, isRefused: () => context.lendsNothing === true }
   const nodeEntries = await Promise.all(
     unmanagedNodes.map(async (node): Promise<[string, Node]> => {
-      const all = await findEtcd(lending, node.name, layoutOf(cluster).adminDir).catch(() => [])
+      const all = await findEtcd(lending, node.name, layoutOf(cluster).adminDir).catch((error: unknown) => {
+        if (context.signal.aborted || !(error instanceof DeployError)) throw error
+        const message = `the etcd that uses its data could not be examined: ${error.answered ?? error.message}`
+        context.emit({ type: 'warning', code: 'host-unreadable', host: node.name, message })
+        return []
+      })
       // A host may run several etcds. The node's is the one with its data directory, or with the directory from which
       // that data has yet to be converted (`foundData`).
       const etcdOfNode = all.find(({ dataDir }) =>

@@ -15,6 +15,8 @@ wrapper_of() {
   done
 }
 unit_facts() { # name of a unit, its control group
+  # The queries below may fail for a property that this systemd lacks. If it does not answer at all, the unit would seem empty.
+  systemctl show "$1" -p LoadState >/dev/null || { echo "systemd does not answer about $1" >&2; exit 1; }
   echo "unit $1"
   systemctl show "$1" -p UnitFileState -p Type -p MainPID -p DynamicUser 2>/dev/null | sed 's/=/ /'
   fragment=$(property "$1" FragmentPath)

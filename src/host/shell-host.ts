@@ -18,6 +18,7 @@ import type { SudoBypass } from './shell/sudo/beside.ts'
 import { PasswordWanted, explainedBySudoRules } from './shell/sudo/refusal.ts'
 import { throwIfPasswordRefused } from './shell/sudo/sudo.ts'
 import { launchedUnlessAborted } from './shell/talk.ts'
+import { explainedTimeout } from './shell/why-silent.ts'
 import { unlessAborted } from './unless-aborted.ts'
 
 /** The functions that differ between the two SSH clients: the ssh2 library and the installed OpenSSH. */
@@ -79,7 +80,10 @@ export function shellHost(
     async run(blocks, options) {
       // A `fence` proves that this run holds the host's lock. Its `keeper` has a hook for each script under that lock.
       if (options.fence?.keeper !== undefined) await options.fence.keeper.beforeChange()
-      return withExplainedSudoError(runBlocks(shell, blocks, options))
+      return withExplainedSudoError(runBlocks(shell, blocks, options)).catch(async (error: unknown) => {
+        const isSilent = options.isProbe === true && error instanceof DeployError && error.code === 'command-timeout'
+        throw isSilent ? await explainedTimeout(shell, error, options.signal) : error
+      })
     },
     stream: (words, options) => withExplainedSudoError(streamCommand(shell, words, options)),
     async lock(fence, blocks, options) {

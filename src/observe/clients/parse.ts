@@ -18,6 +18,8 @@ export interface ClientReading {
   notes: ReadonlyMap<NodeName, ClientNotes>
   /** The members whose connections or rejections are unknown. */
   unread: { connections: NodeName[]; rejections: NodeName[] }
+  /** The hosts that have answered, but failed to read their member's log. */
+  unreadLogs?: NodeName[]
 }
 
 export interface ClientConnection {
@@ -67,9 +69,10 @@ export function parseClients(answers: readonly ClientAnswer[]): ClientReading {
     connections: hosts.flatMap((host) => connectionsAt(host, hosts)),
     rejections: answered.flatMap((host) => rejectionsAt(host, hosts)),
     notes: new Map(answered.map(({ node, notes }) => [node.name, notes])),
+    ...(hosts.some(({ isLogUnread }) => isLogUnread) && { unreadLogs: names(({ isLogUnread }) => isLogUnread) }),
     unread: {
       connections: names(({ hasSockets }) => !hasSockets),
-      rejections: names((host) => !host.hasLog || !answered.includes(host)),
+      rejections: names((host) => !host.hasLog || host.isLogUnread || !answered.includes(host)),
     },
   }
 }
@@ -94,6 +97,7 @@ function parseAnswer({ text, ...answer }: ClientAnswer) {
     log: linesOf('log'),
     interfaceAddresses: new Set(linesOf('own')),
     notes: parseNotes(linesOf('notes').join('')),
+    isLogUnread: lines.includes('log-unread'),
     hasSockets: lines.includes('sockets'),
     sockets,
     programs: new Map(sockets.map(({ id, program }) => [id, program])),

@@ -3,7 +3,8 @@
 
 . ../member-log.sh
 # Health checks must not crowd out the clients.
-rejected=$(member_log "$1" "$2" "$3" short-unix | grep -aF 'rejected connection' | grep -aE 'tls: |x509: |certificate' | head -n 1000 | cut -c1-1500)
+rejected=$(member_log "$1" "$2" "$3" short-unix | grep -aE -m 1000 'rejected connection.*(tls: |x509: |certificate)|^log-unread$' | cut -c1-1500)
+[ "$rejected" != log-unread ] || { echo log-unread; rejected=''; }
 echo "clock $(date +%s.%N)"
 [ -z "$rejected" ] || printf '%s\n' "$rejected" | sed 's/^/log /'
 # The member's gateway connects from each address on which the member listens, or has listened.

@@ -18,7 +18,7 @@ read_unit() {
     NRestarts) restarts=$_value ;;
     esac
   done <<UNIT
-$(systemctl show "$unit" -p ActiveState -p SubState -p Job -p MainPID -p NRestarts 2>/dev/null)
+$(systemctl show "$unit" -p ActiveState -p SubState -p Job -p MainPID -p NRestarts)
 UNIT
   [ -n "$restarts" ] || count_processes
   [ -z "$found" ] || [ "$pid" != 0 ] || read_found

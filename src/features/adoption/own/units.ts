@@ -1,6 +1,8 @@
+import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { serviceLines } from '#deployed/service/unit-lines.ts'
 import { runScript } from '#engine/run-script.ts'
+import { scriptFailure } from '#engine/script-failure.ts'
 import { reportedVersion } from '#etcd/releases/reported-version.ts'
 import { releaseIn } from '#etcd/releases/versions.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
@@ -25,8 +27,9 @@ export async function readManagedUnits(host: ContactedHost | undefined, signal: 
   const connection = host?.error === undefined ? host?.connection : undefined
   if (connection?.kind !== 'connected') return []
   const options = { what: 'look for units of etcd-deploy', signal, timeoutMs: 60_000 }
-  const { stdout } = await runScript(connection.host, { text: readUnits }, options)
-  return stdout.split('\n', 100).flatMap((line) => {
+  const result = await runScript(connection.host, { text: readUnits }, options)
+  if (result.code !== 0) throw new DeployError(scriptFailure(connection.host.name, options.what, result))
+  return result.stdout.split('\n', 100).flatMap((line) => {
     const [service = '', version = '', ...files] = line.split(' ')
     const [unit = '', env = ''] = files.map((text) => Buffer.from(text, 'base64').toString())
     return managedUnit(service, version, unit, env) ?? []

@@ -2,4 +2,4 @@
 
 . ../../../observe/member-log.sh
 echo "clock $(date +%s.%N)"
-member_log "$1" "$2" "$3" short-unix | grep -aF 'invalid authentication' | head -n 1000 | cut -c1-1500
+member_log "$1" "$2" "$3" short-unix | grep -a -m 1000 -e 'invalid authentication' -e '^log-unread$' | cut -c1-1500

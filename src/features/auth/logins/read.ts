@@ -30,7 +30,7 @@ export async function readFailedLogins({ cluster, connections, signal }: Observe
       const options = { what: 'read the failed logins', signal, timeoutMs: 10_000 }
       const result = await runScript(connection.host, script, options).catch(() => undefined)
       signal.throwIfAborted()
-      const isRead = result?.code === 0 && logsRejections(node)
+      const isRead = result?.code === 0 && !/^log-unread$/m.test(result.stdout) && logsRejections(node)
       return { name: node.name, failures: isRead ? parseFailedLogins(result.stdout, Date.now()) : undefined }
     }),
   )

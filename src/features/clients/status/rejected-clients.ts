@@ -28,10 +28,20 @@ export const rejectedClientsSection: StatusSection<object, ClientReading> = {
   },
   evaluate: ({ cluster }, reading) => ({
     json: {},
-    warnings: reading === undefined ? [] : clientWarnings(cluster, reading),
+    warnings: reading === undefined ? [] : [...clientWarnings(cluster, reading), ...unreadLogNotes(reading)],
   }),
   needsAttention: () => false,
   lines: () => [],
+}
+
+function unreadLogNotes({ unreadLogs = [] }: ClientReading): StatusWarning[] {
+  return unreadLogs.map((host) => ({
+    host,
+    code: 'host-unreadable',
+    message: "the member's log could not be read, so it is unknown whether it rejects clients",
+    next: [`to see the error: ${suggest`logs --on ${host}`}`],
+    severity: 'note',
+  }))
 }
 
 /**
