@@ -1,3 +1,5 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -73,6 +75,22 @@ export async function freezeDisk(disk: string, seconds: number): Promise<void> {
   await refuseForeign(disk)
   const script = 'fsfreeze --freeze "$1" && { sleep "$2"; fsfreeze --unfreeze "$1"; }'
   await mustRun('setsid', ['--fork', '--wait', 'sh', '-c', script, 'sh', filesOf(disk), String(seconds)])
+}
+
+/** Holds up all writes during `work`. The disk thaws when the pipe to its keeper closes, so also if this process is killed. */
+export async function whileFrozen<T>(disk: string, work: () => Promise<T>): Promise<T> {
+  await refuseForeign(disk)
+  const script = 'fsfreeze --freeze "$1" && { echo frozen; timeout 300 cat; fsfreeze --unfreeze "$1"; }'
+  const keeper = spawn('sh', ['-c', `trap '' PIPE; ${script}`, 'sh', filesOf(disk)], { detached: true })
+  const ended = once(keeper, 'exit')
+  try {
+    const isFrozen = await Promise.race([once(keeper.stdout, 'data').then(() => true), ended.then(() => false)])
+    if (!isFrozen) throw new LabError(`${filesOf(disk)} could not be frozen`)
+    return await work()
+  } finally {
+    keeper.stdin.destroy()
+    await ended
+  }
 }
 
 async function refuseForeign(disk: string): Promise<void> {
