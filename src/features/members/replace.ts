@@ -53,6 +53,7 @@ import {
 } from './new-host.ts'
 import { oldHostOf, warnOfOldHost } from './old-host.ts'
 import { addPendingCleanup, removePendingCleanup } from './pending-cleanup.ts'
+import { prepareNewHost } from './prepare-host.ts'
 import { replacementStages } from './recorded.ts'
 import { memberNamed } from './removed-member.ts'
 import { checkRemainingData, replaceAndDisarm } from './repair.ts'
@@ -214,7 +215,12 @@ async function planReplacement(
     snapshot: { of: memberSession, without: name },
     editInventory: async (saveRecord) => {
       const purpose = `replace ${name}: remove its member from the cluster permanently, then add a new one at ${moves[0]?.to.peer.address}`
-      const { cluster } = await editMoves({ ...inventorySession, purpose }, moves, () => saveRecord())
+      const atNewHost = join.among({ ...session, cluster: withNewAddresses(session.cluster, moves) })
+      // The question about the edit is the user's consent, so the host is prepared after it. Without a move there is none.
+      let beginning: Promise<void> | undefined
+      const begin = () => (beginning ??= prepareNewHost(atNewHost, name, join, beforeRun).then(() => saveRecord()))
+      const { cluster } = await editMoves({ ...inventorySession, purpose }, moves, begin)
+      await begin()
       if (oldHost !== undefined) await addPendingCleanup(session, id, oldHost)
       return { cluster: withNewAddresses(cluster, moves) }
     },
