@@ -1,5 +1,6 @@
 import { DeployError, refusedError, type ErrorFacts } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
+import { suggest } from '#base/suggest.ts'
 import { bytesContent } from '#desired/file.ts'
 import { isClientRevoked } from '#desired/revoked-clients.ts'
 import type { Change } from '#engine/playbook.ts'
@@ -9,7 +10,7 @@ import type { Delivery } from '#inventory/model.ts'
 import { signedBy, type Certificate } from '#pki/certificate.ts'
 import { handoutFiles, newestClientLeaf } from '#pki/client-files.ts'
 import type { PkiStore } from '#pki/store.ts'
-import type { DeliveredFile, DeliveryReading, ObservedDelivery } from './read.ts'
+import { reloadedUnit, type DeliveredFile, type DeliveryReading, type ObservedDelivery } from './read.ts'
 
 /**
  * A delivery copies the certificate files of one client to one of its machines, and may then run the user's command
@@ -22,7 +23,7 @@ export interface DeliveryChange extends Change<unknown> {
 
 export interface DeliveryPlan {
   changes: DeliveryChange[]
-  /** Machines that could not be read. */
+  /** Machines that could not be read, or on which the client is not installed yet. A later run delivers to them. */
   unread: DeployError[]
   /** Directories with files that must not be replaced. */
   refused: DeployError[]
@@ -58,7 +59,13 @@ export function compareDeliveries(
     const files = reissued.includes(delivery.client) ? [] : desiredFiles(delivery, store)
     const why = files.length === 0 ? 'the certificate will be issued first' : difference(delivery, observed, files)
     if (foreign !== undefined) plan.refused.push(foreign)
-    else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
+    else if (observed.lacks !== undefined) {
+      plan.unread.push(notInstalled(delivery, observed.lacks))
+      // The client reads its files when it starts, so they need not wait for the reload.
+      const { reloadWith: _, ...filesOnly } = delivery
+      const whyFiles = files.length === 0 ? why : difference(filesOnly, observed, files)
+      if (observed.lacks !== 'owner' && whyFiles !== undefined) plan.changes.push(changeOf(filesOnly, files, whyFiles))
+    } else if (why !== undefined) plan.changes.push(changeOf(delivery, files, why))
     else if (delivery.reloadWith !== undefined && observed.reloadedWith === undefined) {
       // The files are current, but the marker does not name the command: see `unrecorded`.
       const args = [
@@ -207,6 +214,23 @@ function notRead(
     answered,
     exitCode,
     next: [...next, `if the machine is gone, remove it from tls.clients.${client}.deliver.to`],
+  })
+}
+
+/** etcd is usually set up before its clients, so the first delivery waits for them instead of failing. */
+function notInstalled(delivery: Delivery, lacks: NonNullable<ObservedDelivery['lacks']>): DeployError {
+  const { client, machine, owner, reloadWith = [] } = delivery
+  const missing = {
+    owner: `user ${owner}`,
+    program: `program ${reloadWith[0]}`,
+    unit: `unit ${reloadedUnit(delivery)}`,
+  }
+  const [what, key] = lacks === 'owner' ? ['delivered', 'owner'] : ['reloaded', 'reloadWith']
+  return new DeployError({
+    host: machine.name,
+    code: 'client-not-installed',
+    message: `the certificate of ${client} cannot be ${what} yet: the ${missing[lacks]} does not exist`,
+    next: [`install the client there, then: ${suggest`up`}`, `or correct tls.clients.${client}.deliver.${key}`],
   })
 }
 

@@ -17,9 +17,11 @@ export async function deliveriesStatus(context: MachineContext): Promise<Unjudge
   const readings = await readDeliveries({ ...context, emit: () => {} }, withShortTimeouts)
   return readings.map((reading) => {
     const plan = store && compareDeliveries([reading], store)
+    // A machine that was read is in `unread` only if the client is not installed there.
+    const waiting = reading.observed instanceof DeployError ? undefined : plan?.unread[0]
     return {
       ...certificateOf(reading, new Date()),
-      differs: plan?.refused[0]?.message ?? plan?.changes[0]?.why ?? null,
+      differs: (plan?.refused[0] ?? waiting)?.message ?? plan?.changes[0]?.why ?? null,
     }
   })
 }

@@ -3,7 +3,7 @@ import { shellFile } from '#base/shell-file.ts'
 import { observe } from '#engine/observe.ts'
 import type { HostReading } from '#engine/playbook.ts'
 import type { Connection } from '#host/host.ts'
-import type { Delivery } from '#inventory/model.ts'
+import type { Cluster, Delivery } from '#inventory/model.ts'
 import { commandTimeout } from '#inventory/timeouts.ts'
 import { readCertificates, type Certificate } from '#pki/certificate.ts'
 import { closeAll } from '#session/connect.ts'
@@ -19,6 +19,8 @@ export interface ObservedDelivery {
   reloaded: string | undefined
   /** The checksum of `reloadWith` at that time. Earlier releases of etcd-deploy did not record it. */
   reloadedWith?: string | undefined
+  /** What the first delivery needs, but the machine does not have yet: the key's owner, or a part of `reloadWith`. */
+  lacks?: 'owner' | 'program' | 'unit' | undefined
 }
 
 export interface DeliveredFile {
@@ -55,7 +57,10 @@ export async function withMachines<T>(
     const probes = (name: string) =>
       deliveries
         .filter(({ machine }) => machine.name === name)
-        .map(({ client, directory }) => ({ name: client, script: { text: probe, args: [directory, client] } }))
+        .map((delivery) => ({
+          name: delivery.client,
+          script: { text: probe, args: probeArguments(cluster, delivery) },
+        }))
     const timeoutMs = commandTimeout({ ...cluster, nodes: [...machines.values()] })
     const observer = { ...context, connections, probes, timeoutMs, concurrency: cluster.concurrency }
     const hosts = await observe(observer, [...machines.keys()])
@@ -67,6 +72,20 @@ export async function withMachines<T>(
   } finally {
     closeAll(opened)
   }
+}
+
+/** The unit of a `reloadWith` such as `systemctl try-reload-or-restart patroni`. Other forms are not understood. */
+export function reloadedUnit({ reloadWith = [] }: Delivery): string | undefined {
+  const [program = '', verb = '', unit = '', ...more] = reloadWith
+  const isSimple = /(^|\/)systemctl$/.test(program) && /^[a-z]/.test(verb) && /^\w[\w.@:-]*$/.test(unit)
+  return isSimple && more.length === 0 ? unit : undefined
+}
+
+function probeArguments({ nodes, service }: Cluster, delivery: Delivery): string[] {
+  const { directory, client, owner, machine, reloadWith = [] } = delivery
+  // `up` creates the account of etcd before it delivers.
+  const isOwnAccount = owner === service.user && nodes.some(({ name }) => name === machine.name)
+  return [directory, client, isOwnAccount ? '' : owner, reloadWith[0] ?? '', reloadedUnit(delivery) ?? '']
 }
 
 const probe = shellFile(import.meta.url, './read-delivered.sh')
@@ -102,6 +121,7 @@ function parseDelivered(stdout: string): ObservedDelivery {
     files: new Map(files),
     reloaded: /^reloaded (.*)$/m.exec(stdout)?.[1],
     reloadedWith: /^reloaded-with (.*)$/m.exec(stdout)?.[1],
+    lacks: (['owner', 'program', 'unit'] as const).find((each) => stdout.split('\n').includes(`lacks ${each}`)),
   }
 }
 

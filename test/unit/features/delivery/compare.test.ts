@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 
 import { compareDeliveries, deliveryWaves, untilReloadFails } from '#features/delivery/compare.ts'
-import type { DeliveredFile, ObservedDelivery } from '#features/delivery/read.ts'
+import { reloadedUnit, type DeliveredFile, type ObservedDelivery } from '#features/delivery/read.ts'
 import { minimal, resolved } from '../../inventory/samples.ts'
 import { leafRequest, sampleCa } from '../../pki/samples.ts'
 import { madePki, site } from '../certificates/certs/run.ts'
@@ -91,4 +91,27 @@ test.each([
     return applied.script.args?.includes('true')
   })
   expect(reloads).toEqual(expected)
+})
+
+test.each([
+  ['owner', []],
+  ['program', ['deliver the certificate of app']],
+  ['unit', ['deliver the certificate of app']],
+] as const)('a first delivery that lacks its %s waits, with the changes %j', (lacks, changes) => {
+  const plan = compareDeliveries(readings({ app: { reloadWith } }, { ...empty, lacks }), undefined)
+  expect(plan.changes.map(({ what }) => what)).toEqual(changes)
+  expect(plan.unread).toMatchObject([{ code: 'client-not-installed', host: 'db1' }])
+})
+
+test.each([
+  ['systemctl try-reload-or-restart patroni', 'patroni'],
+  ['/usr/bin/systemctl restart app@1.service', 'app@1.service'],
+  ['systemctl daemon-reload', undefined],
+  ['systemctl --user daemon-reload', undefined],
+  ['systemctl restart app*', undefined],
+  ['docker restart app', undefined],
+])('%s reloads the unit %s', (command, unit) => {
+  expect(readings({ app: { reloadWith: command.split(' ') } }).map(({ delivery }) => reloadedUnit(delivery))).toEqual([
+    unit,
+  ])
 })
