@@ -1,6 +1,7 @@
 import type { Emit } from '#engine/events.ts'
 import type { Cluster, RevealSecret } from '#inventory/model.ts'
 import { openState, type StoredState } from '#state/state.ts'
+import { setInventoryOf } from './secrets.ts'
 import { loadSharer } from './sharing.ts'
 
 /** What the controller has of a cluster before it connects to a host. */
@@ -22,6 +23,7 @@ export async function openLocalCluster(
 ): Promise<LocalCluster> {
   const cluster =
     (await (await loadSharer(inventoryCluster))?.workingCluster(inventoryCluster, command, emit)) ?? inventoryCluster
+  setInventoryOf(reveal, cluster)
   return withStoredState(cluster, reveal)
 }
 

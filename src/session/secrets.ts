@@ -1,16 +1,51 @@
+import { existsSync } from 'node:fs'
+
 import { usageError, DeployError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import { readText } from '#base/text-file.ts'
-import type { RevealSecret, SecretSource } from '#inventory/model.ts'
+import { secretText } from '#inventory/explain/entry.ts'
+import type { Cluster, RevealSecret, SecretSource } from '#inventory/model.ts'
 import type { AskPerson } from '#ui/ask.ts'
 
 /** Reads each secret only once, so that seven hosts with the same password ask one question. */
 export function secretReader(ask: Pick<AskPerson, 'secret'>): RevealSecret {
   const known = new Map<string, Promise<Secret>>()
-  return (source) => {
-    const key = JSON.stringify(source)
-    return known.getOrInsertComputed(key, () => read(ask, source))
-  }
+  const reveal: RevealSecret = (source) =>
+    known.getOrInsertComputed(JSON.stringify(source), () =>
+      read(ask, source).catch((error: unknown) => {
+        if (error instanceof DeployError && source.from !== 'prompt')
+          error.next.push(...otherMissingSecrets(inventories.get(reveal), source))
+        throw error
+      }),
+    )
+  return reveal
+}
+
+/** Lets the error about one missing secret name the others of this inventory, so that the user provides all at once. */
+export function setInventoryOf(reveal: RevealSecret, cluster: Cluster): void {
+  inventories.set(reveal, cluster)
+}
+
+const inventories = new WeakMap<RevealSecret, Cluster>()
+
+function otherMissingSecrets(cluster: Cluster | undefined, failed: SecretSource): string[] {
+  const missing = new Set(sourcesIn(cluster).filter(isMissing).map(secretText))
+  missing.delete(secretText(failed))
+  return missing.size === 0 ? [] : [`these secrets of the inventory are missing too: ${[...missing].join(', ')}`]
+}
+
+/** Searches all values, so that a new key of the inventory cannot be forgotten here. */
+function sourcesIn(value: unknown): SecretSource[] {
+  if (typeof value !== 'object' || value === null) return []
+  const { from, name, path } = value as Record<string, unknown>
+  if (from === 'env' && typeof name === 'string') return [{ from, name }]
+  if (from === 'file' && typeof path === 'string') return [{ from, path }]
+  return Object.values(value).flatMap(sourcesIn)
+}
+
+/** Opens no file, as a pipe can be read only once. */
+function isMissing(source: SecretSource): boolean {
+  return source.from === 'env' ? !process.env[source.name] : source.from === 'file' && !existsSync(source.path)
 }
 
 async function read(ask: Pick<AskPerson, 'secret'>, source: SecretSource): Promise<Secret> {

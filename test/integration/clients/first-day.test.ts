@@ -2,7 +2,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 
 import type { HistoryJson } from '#features/history/command.ts'
 import { hostOutput, labHost } from '../../lab/lab.ts'
-import { eventsOf, eventText, expectDone, problemText } from '../support/run-events.ts'
+import { eventsOf, eventText, expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { withHosts } from './with-hosts.ts'
 
@@ -54,7 +54,7 @@ describe('etcd is set up before its client', () => {
     onTestFinished(() => second.remove())
     const run = await second.run('plan')
     expect(run.code).not.toBe(0)
-    for (const name of Object.keys(secrets)) expect(problemText(run), eventText(run)).toContain(`variable ${name}`)
+    for (const name of Object.keys(secrets)) expect(run.stdout).toContain(`variable ${name}`)
     await expectDone(second.run('plan --detailed-exitcode', { env: secrets }))
   })
 })

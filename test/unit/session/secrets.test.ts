@@ -4,7 +4,8 @@ import { join } from 'node:path'
 
 import { expect, onTestFinished, test } from 'vitest'
 
-import { secretReader } from '#session/secrets.ts'
+import { secretReader, setInventoryOf } from '#session/secrets.ts'
+import { minimal, resolved } from '../inventory/samples.ts'
 
 test.each(['sesame', 'sesame\n', 'sesame\r\n\r\n', 'sesame\r'])(
   'the file %j contains the secret "sesame"',
@@ -18,3 +19,19 @@ test.each(['sesame', 'sesame\n', 'sesame\r\n\r\n', 'sesame\r'])(
     expect(secret.reveal()).toBe('sesame')
   },
 )
+
+test('the error about a missing secret names the other missing ones of the inventory', async () => {
+  const reveal = secretReader({ secret: () => Promise.reject(new Error('no question is expected')) })
+  const users = {
+    present: { roles: [], password: { env: 'PATH' } },
+    absent: { roles: [], password: { env: 'NO_USER' } },
+  }
+  const keys = { state: { passphrase: { env: 'NO_STATE' } }, tls: { pki: { passphrase: { file: '/no/ca' } } } }
+  setInventoryOf(reveal, resolved(minimal({ ...keys, auth: { users } })))
+  await expect(reveal({ from: 'env', name: 'NO_STATE' })).rejects.toMatchObject({
+    next: [
+      expect.stringContaining('NO_STATE'),
+      expect.stringMatching(/: file \/no\/ca, environment variable NO_USER$/),
+    ],
+  })
+})
