@@ -61,7 +61,8 @@ test('a command that would apply the old file advises only the update', async ()
   }
 })
 
-test('on a terminal, up updates the file after one question, and continues', async () => {
+/** Runs Ben's `up` on a terminal, and gives the answer to its first question. A second one would end in a timeout. */
+async function upOnTerminal(answer: 'y' | 'n'): Promise<{ exit: unknown; screen: string }> {
   const child = spawn('script', ['-qec', `stty cols 200; '${process.execPath}' '${program}' up`, '/dev/null'], {
     cwd: ben.folder,
     env: { ...process.env, ...ben.env, KEY: 'new' },
@@ -71,9 +72,21 @@ test('on a terminal, up updates the file after one question, and continues', asy
   child.stdout.on('data', (text) => {
     const wasAsked = screen.includes('[y/N]')
     screen += String(text)
-    if (!wasAsked && screen.includes('[y/N]')) child.stdin.write('y\n')
+    if (!wasAsked && screen.includes('[y/N]')) child.stdin.write(`${answer}\n`)
   })
-  expect(await once(child, 'exit'), screen).toEqual([0, null])
+  const exit = await once(child, 'exit')
+  return { exit, screen }
+}
+
+test('on a terminal, a no to the update ends up, without a question about undoing', async () => {
+  const { exit, screen } = await upOnTerminal('n')
+  expect(exit, screen).toEqual([3, null])
+  expect(screen).toContain('only if you want to undo their changes, add --yes')
+})
+
+test('on a terminal, up updates the file after one question, and continues', async () => {
+  const { exit, screen } = await upOnTerminal('y')
+  expect(exit, screen).toEqual([0, null])
   expect(readFileSync(ben.file, 'utf8')).toMatch(new RegExp(`${labRelease['3.7'].replaceAll('.', '\\.')}[^]*mutual`))
 })
 

@@ -171,6 +171,7 @@ async function reportOutdated(keeper: Keeper, { local }: SharedStateParts, run: 
   const { kind, inventory } = commandTraits(run.command)
   if (kind === 'changes' && process.stdin.isTTY && run.options.yes !== true) {
     const update = await (await import('../standing/update.ts')).offerUpdate(session, local, written, outdated)
+    keeper.inventory.isUpdateDeclined = update.kind === 'declined'
     if (update.kind === 'edited') throw new Reopen(update.cluster)
     if (update.kind === 'copied')
       throw refusedError({ message: 'the updated inventory must be loaded again', next: 'run the same command again' })

@@ -4,7 +4,7 @@ import type { FileEdit } from '#inventory/source/file-edit.ts'
 import type { Session } from '#session/session.ts'
 import { sourceDigest, writtenInventory, type AppliedInventory, type WrittenInventory } from '../inventory.ts'
 import { isApplied, noteIfApplied } from '../standing/compare.ts'
-import { confirmUndoing, updateFirstError } from '../standing/report.ts'
+import { confirmUndoing, undoingError, updateAdvice, updateFirstError } from '../standing/report.ts'
 import type { SyncStatus } from '../standing/working-cluster.ts'
 import { markAppliedNow, type SharedStateParts } from './parts.ts'
 
@@ -23,6 +23,11 @@ import { markAppliedNow, type SharedStateParts } from './parts.ts'
 export class RunInventory {
   /** The cluster after the edits of this run. */
   cluster: Cluster
+  /**
+   * The user has declined to update an outdated file. No question about undoing follows, as its safe answer would be
+   * the opposite one.
+   */
+  isUpdateDeclined = false
   readonly #session: Session
   readonly #command: string
   readonly #parts: SharedStateParts
@@ -84,8 +89,10 @@ export class RunInventory {
   async askIfOutdated(): Promise<void> {
     const { outdated, conduct } = this.#syncStatus
     if (outdated !== undefined && conduct === 'update first') throw updateFirstError(outdated, this.cluster.file)
-    if (outdated !== undefined && conduct === 'own' && !this.#mayUndo)
+    if (outdated !== undefined && conduct === 'own' && !this.#mayUndo) {
+      if (this.isUpdateDeclined) throw undoingError(outdated, updateAdvice(outdated, this.cluster.file))
       await confirmUndoing(this.#session, this.#parts.local, outdated)
+    }
     this.#mayUndo = true
   }
 

@@ -91,15 +91,17 @@ export async function confirmUndoing(
   await confirmedOr(
     session.ask,
     { question: `Replace the inventory of ${outdated.applied.by} with yours, as shown?`, flag: '--yes' },
-    refusedError({
-      code: 'inventory-outdated',
-      message: `${appliedText(outdated)}, and this command would undo it`,
-      next: [
-        ...(outdated.canUpdate ? updateAdvice(outdated, session.cluster.file) : [copyAdvice]),
-        'only if you want to undo their changes, add --yes',
-      ],
-    }),
+    undoingError(outdated, outdated.canUpdate ? updateAdvice(outdated, session.cluster.file) : [copyAdvice]),
   )
+}
+
+/** The refusal of a command that would undo another administrator's changes. `advice` says how to keep them. */
+export function undoingError(outdated: Outdated, advice: readonly string[]): DeployError {
+  return refusedError({
+    code: 'inventory-outdated',
+    message: `${appliedText(outdated)}, and this command would undo it`,
+    next: [...advice, 'only if you want to undo their changes, add --yes'],
+  })
 }
 
 /**
