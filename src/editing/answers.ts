@@ -23,6 +23,7 @@ export interface InitOptions extends CommonOptions {
   sshSudo?: string
   tls?: string
   state?: string
+  binaries?: string
   /** False with `--no-try`, which skips the trial connection to the hosts. */
   try?: boolean
 }

@@ -1,11 +1,11 @@
 import { DeployError, usageError } from '#base/errors.ts'
 import { secretIn, type Raw } from '#editing/answers.ts'
+import { besideInventory, standIn } from '#editing/binaries-option.ts'
 import { authOptionsOf } from '#features/auth/api.ts'
 import type { SecretOption } from '#inventory/define.ts'
 import type { RevealSecret } from '#inventory/model.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import type { ClusterSurvey } from '../survey/survey.ts'
-import { besideInventory, standIn } from './binaries-option.ts'
 
 /** Converts `--root-password` to the key `auth` of the inventory `file`. Throws if the password cannot be read. */
 export async function readRootOption(

@@ -1,12 +1,12 @@
 import { DeployError } from '#base/errors.ts'
 import type { Raw } from '#editing/answers.ts'
+import { standIn } from '#editing/binaries-option.ts'
 import type { UnmanagedEtcd } from '#found/etcd.ts'
 import { findEtcd } from '#found/find-etcd.ts'
 import type { Connection } from '#host/host.ts'
 import { nameProblem } from '#inventory/names.ts'
 import { examineInventory } from '#inventory/resolve.ts'
 import { closeAll, connectToMembers, type Connecting } from '#session/connect.ts'
-import { standIn } from '../inventory/binaries-option.ts'
 import { askUnmanagedEtcd, type Answers } from './ask-found.ts'
 import { isOfProduct } from './kinds.ts'
 

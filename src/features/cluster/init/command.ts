@@ -3,6 +3,7 @@ import { dirname } from 'node:path'
 import { combineErrors, exitCode, refusedError, type ExitCode } from '#base/errors.ts'
 import { suggest, suggestFor } from '#base/suggest.ts'
 import { askForInventory, type InitOptions, type Raw } from '#editing/answers.ts'
+import { readBinariesOption, withBinaries } from '#editing/binaries-option.ts'
 import { createInventory, newInventoryPath } from '#editing/create.ts'
 import { offeredState, stateAdvice } from '#editing/offer-state.ts'
 import type { Cluster } from '#inventory/model.ts'
@@ -23,6 +24,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       const file = await newInventoryPath(options.inventory)
       // Commands in later advice must name this inventory file.
       suggestFor(options.inventory)
+      const binaries = await readBinariesOption(options.binaries, file)
       const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
       const hasTerminal = process.stdin.isTTY && process.stderr.isTTY
       const examine = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
@@ -38,7 +40,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       // Offer to keep an encrypted copy of `pki/` on the hosts, for other administrators. If the user accepts, the
       // inventory gets the key `state`.
       const stateSetting = await offeredState(options, hasTerminal ? ask : undefined, print)
-      const raw = { ...answered, ...stateSetting }
+      const raw = { ...withBinaries(answered, binaries), ...stateSetting }
       const examination = examine(raw)
       if (examination.kind === 'wrong') throw inventoryRefusal(file, examination.problems, () => undefined)
       const { cluster } = examination
@@ -79,11 +81,11 @@ async function testHosts(cluster: Cluster, trying: Trying, hasTerminal: boolean)
 }
 
 function inventoryText(raw: Raw): string {
+  const download = `// etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.\n`
   return `import { defineInventory } from 'etcd-deploy'
 
 // \`etcd-deploy inventory\` shows all values with their defaults, \`etcd-deploy plan\` shows what \`up\` would change.
-// etcd is downloaded from GitHub. Without internet, add binaries: { file: './etcd.tar.gz' } with the tarball of the release.
-export default defineInventory(${typeScriptText(raw)})
+${'binaries' in raw ? '' : download}export default defineInventory(${typeScriptText(raw)})
 `
 }
 

@@ -2,9 +2,9 @@ import { stat } from 'node:fs/promises'
 import { dirname, isAbsolute, relative, resolve } from 'node:path'
 
 import { usageError } from '#base/errors.ts'
-import type { Raw } from '#editing/answers.ts'
 import { recommendedRelease } from '#etcd/releases/named-releases.ts'
 import { examineInventory } from '#inventory/resolve.ts'
+import type { Raw } from './answers.ts'
 
 /** Converts the value of `--binaries` to the key `binaries` of the inventory `file`. */
 export async function readBinariesOption(text: string | undefined, file: string): Promise<unknown> {

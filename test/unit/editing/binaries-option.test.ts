@@ -2,7 +2,7 @@ import { relative } from 'node:path'
 
 import { expect, test } from 'vitest'
 
-import { readBinariesOption } from '#features/adoption/inventory/binaries-option.ts'
+import { readBinariesOption } from '#editing/binaries-option.ts'
 
 const inventory = `${import.meta.dirname}/inventory.ts`
 
