@@ -27,9 +27,17 @@ export function foreignOption(
     const line = [...translateLine(command, words), ...rest]
     return [unknown, parses(line) ? `did you mean: ${typedCommand(line)}` : hint]
   }
-  if (flag === '--dry-run') return [unknown, `${pathOf(command).join(' ')} has no dry run`]
+  if (flag === '--dry-run') {
+    const name = pathOf(command).join(' ')
+    const preview = plannedCommands.includes(name)
+      ? '; after an edit of the inventory, the command plan previews it'
+      : ''
+    return [unknown, `${name} has no dry run${preview}`]
+  }
   return /^(--version|-V)$/.test(flag) ? [unknown, 'for the version of etcd-deploy: etcd-deploy --version'] : undefined
 }
+
+const plannedCommands = ['upgrade', 'member add', 'member remove', 'change-ip', 'tls enable']
 
 /** The options of other tools, and ours for the same purpose. */
 const usualOptions: readonly [typed: RegExp, meant: string][] = [

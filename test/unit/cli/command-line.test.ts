@@ -65,6 +65,7 @@ test.each([
   ['certs issue app --out --yes', "'--out <dir>' argument missing"],
   ['certs issue app --san a b', 'values of --san with commas'],
   ['up prod.ts --dry-run --allow-downtime --on node1', 'did you mean: etcd-deploy plan prod.ts --on node1\n'],
+  ['upgrade --dry-run', 'the command plan previews it'],
   ['down --dry-run', 'down has no dry run'],
   ['restart --node=node1', 'did you mean: etcd-deploy restart --on node1\n'],
   ['member list -w json', 'did you mean: etcd-deploy member list --json\n'],
