@@ -91,3 +91,6 @@ export function examples(lines: readonly string[]): string {
 export function fullCommandName(command: CommandUnknownOpts): string {
   return command.parent === null ? command.name() : `${fullCommandName(command.parent)} ${command.name()}`
 }
+
+export const binariesSource =
+  'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)'

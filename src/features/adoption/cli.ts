@@ -3,6 +3,7 @@ import { InvalidArgumentError, type Command } from '@commander-js/extra-typings'
 import type { ExitCode } from '#base/errors.ts'
 import {
   sshUser,
+  binariesSource,
   sshPort,
   sshKey,
   sshSudo,
@@ -37,10 +38,7 @@ export function addAdopt(root: Command, end: (code: ExitCode) => void): void {
     .option('--cluster <name>', 'name for the cluster')
     .option('--nodes <list>', 'NAME=ADDRESS,…: the SSH addresses of members, if they differ from their peer URLs')
     .option('--port <number>', 'client port of the cluster, if several run on the host', portOption)
-    .option(
-      '--binaries <source>',
-      'where etcd and etcdctl come from: a tarball, a directory, the URL of a mirror, installed:DIRECTORY, source or official (default)',
-    )
+    .option('--binaries <source>', binariesSource)
     .option('--ssh-user <name>', sshUser)
     .option('--ssh-port <number>', sshPort)
     .option('--ssh-key <file>', sshKey)

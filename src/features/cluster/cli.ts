@@ -8,6 +8,7 @@ import {
   sshKey,
   sshSudo,
   allowOldPassword,
+  binariesSource,
   withInventoryOptions,
   withChangeOptions,
   withFile,
@@ -46,6 +47,7 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     .option('--ssh-sudo <how>', sshSudo)
     .option('--tls <mode>', 'mutual, server or off (default: mutual)')
     .option('--state <how>', sharedState)
+    .option('--binaries <source>', binariesSource)
     .option('--no-try', 'do not connect to the hosts')
     .action(async (file, options) =>
       end(await (await import('./init/command.ts')).init(withFile(options, file), root.version() ?? '')),

@@ -6,10 +6,10 @@ import { beforeAll, beforeEach, afterEach, expect, test } from 'vitest'
 
 import { runEtcdDeploy, type Run } from '../../instruments/run-cli.ts'
 import { labHost, labReset, stateFiles, type NodeName } from '../../lab/lab.ts'
-import { prepareReleases } from '../../lab/releases/prepare.ts'
 import { usualRelease } from '../../lab/releases/versions.ts'
 import { expectHealthy } from '../support/cluster.ts'
 import { footprints } from '../support/footprint.ts'
+import { fetchTarball } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 /** The temporary home directory of the user, and the directory for the inventory. */
@@ -42,7 +42,8 @@ function flags(...more: string[]): string[] {
 
 test('init tests the hosts and writes an inventory that up accepts', async () => {
   const before = await footprints(hosts)
-  const { code, stdout, stderr } = await run(flags('--ssh-user', 'deploy', '--json'))
+  const tarball = await fetchTarball(usualRelease)
+  const { code, stdout, stderr } = await run(flags('--ssh-user', 'deploy', '--binaries', tarball, '--json'))
   expect(code, stdout + stderr).toBe(0)
   const result = JSON.parse(stdout) as { hosts: { host: string; where: string; systemd: number }[] }
   expect(result.hosts.map(({ host, where }) => `${host} ${where}`)).toEqual(
@@ -53,12 +54,6 @@ test('init tests the hosts and writes an inventory that up accepts', async () =>
 
   const shown = await run(['inventory', '--json'])
   expect(shown.code, shown.stderr).toBe(0)
-  // The hosts of the lab cannot download etcd's releases.
-  const { ready } = await prepareReleases()
-  const tarball = ready.find(({ version }) => version === usualRelease)?.tarball
-  const file = join(folder, 'inventory.ts')
-  const text = readFileSync(file, 'utf8').replace(/\}\)\n$/, `  binaries: { file: ${JSON.stringify(tarball)} },\n})\n`)
-  writeFileSync(file, text)
   const up = await run(['up', '--json'])
   expect(up.code, up.stdout + up.stderr).toBe(0)
   await expectHealthy('node1')
