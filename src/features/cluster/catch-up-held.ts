@@ -1,12 +1,18 @@
 import { DeployError, DeployErrors, refusedError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
+import { memberLeafName } from '#desired/certificate-names.ts'
 import { runsAsDesired } from '#desired/compare-process.ts'
+import type { Renewal } from '#desired/renewal.ts'
 import { allWaves } from '#engine/plan.ts'
 import { deliver } from '#features/delivery/api.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { hiddenHold, withoutHeld } from '#observe/holds.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
+import { backdated } from '#pki/backdated.ts'
+import type { LeafKind } from '#pki/leaf.ts'
+import { hostAdminName } from '#pki/own-client.ts'
+import type { PkiStore } from '#pki/store.ts'
 import { appliedCluster } from '#session/applied.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
@@ -55,10 +61,42 @@ async function installMissed(fullSession: Session, options: ChangeOptions, relea
   const { sharing, ...session } = fullSession
   await sharing?.beforeApplying('certificates')
   const onHeld = { ...session, cluster: await clusterOfOthers(session, release), on: new Set(release.names) }
+  const renewal = missedRenewal(onHeld.cluster, await session.state.openPki(), release)
   // `mixesReleases`: the held members may have missed an upgrade.
-  const change = { ...release.change, scope, mixesReleases: true, withoutUnreachable: true } as const
+  const change = {
+    ...release.change,
+    ...(renewal && { renewal }),
+    scope,
+    mixesReleases: true,
+    withoutUnreachable: true,
+  } as const
   await runStages(onHeld, catchUp.stages, options, change)
   await deliver(onHeld, options, 'nothing')
+}
+
+/**
+ * `rotate-certs` may have been run after a leak. So a held member gets a new certificate too if all other members have
+ * got one of that kind during its hold. Not if a person must sign it, which may take days: `status` reports its expiry.
+ */
+function missedRenewal(
+  cluster: Cluster,
+  store: PkiStore | undefined,
+  { names, observed }: Release,
+): Renewal | undefined {
+  if (store === undefined || store.signing.isByHand || cluster.tls.mode === 'off') return undefined
+  const others = reachedHosts(observed).map(([name]) => name)
+  const missed = names.flatMap((name) => {
+    const holdBegan = backdated(Date.parse(hiddenHold(observed, name)?.hold.since ?? ''))
+    const isNewer = (node: NodeName, kind: LeafKind): boolean => {
+      const leaf = store.leaf(kind === 'client' ? hostAdminName(node) : memberLeafName(cluster, node), kind)
+      return leaf !== undefined && leaf.certificate.notBefore >= holdBegan
+    }
+    return (['server', 'peer', 'client'] as const)
+      .filter((kind) => store.canSign(kind) && !isNewer(name, kind) && others.every((other) => isNewer(other, kind)))
+      .map((kind) => ({ name, kind }))
+  })
+  if (missed.length === 0) return undefined
+  return { kinds: new Set(missed.map(({ kind }) => kind)), nodes: new Set(missed.map(({ name }) => name)) }
 }
 
 /**

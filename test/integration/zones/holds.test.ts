@@ -14,6 +14,7 @@ let site: Site
 
 const stateOf = async (unit: string): Promise<string> =>
   (await onHost('node3', `systemctl is-active ${unit}`)).stdout.trim()
+const peerCertificate = (): Promise<string> => hostOutput('node3', 'cat /etc/etcd/tls/peer.crt')
 const delivered = (host: NodeName): Promise<string> => hostOutput(host, 'cat /etc/app/app.crt')
 
 beforeAll(async () => {
@@ -31,42 +32,37 @@ afterAll(async () => {
 test('nothing but start --on starts a held member', long, async () => {
   expect((await site.run(['stop', '--hold', 'all'])).code).toBe(2)
   expect((await site.run(['stop', '--on', 'node3', '--hold', 'one\n[Service]'])).code).toBe(2)
-  await textOf(site, ...hold)
+  await expectDone(site.run(hold))
   const client = '[Unit]\nWants=etcd.service\nAfter=etcd.service\n[Service]\nExecStart=sleep 600\n'
   await hostOutput('node3', 'cat >/etc/systemd/system/app.service && systemctl start app etcd', client)
   await expectDone(site.run(['up', '--yes']))
-  await textOf(site, 'start')
+  expectOutcome(await site.run('start'), 0, [{ code: 'member-held' }])
   expectOutcome(await site.run(['restart', '--on', 'node3']), 3, [{ code: 'member-held' }])
   expectOutcome(await site.run(['stop', '--on', 'node2', '--hold', 'too']), 3, [{ code: 'quorum-at-risk' }])
   expect([await stateOf('app'), await stateOf('etcd')]).toEqual(['active', 'inactive'])
   expect((await statusOf(site, 4)).warnings.filter(({ severity }) => severity !== 'note')).toEqual([])
-  await textOf(site, 'status')
-  await textOf(site, 'plan')
-  await textOf(site, 'backup', 'now')
-  await textOf(site, 'space', '--reclaim', '--yes')
-  await textOf(site, 'diagnose')
+  expect(await textOf(site, 4, 'status', '--deep')).toMatch(/node3: held by \S+ since \S+: new disk/)
+  await expectDone(site.run(['plan', '--detailed-exitcode']))
 })
 
 test('work goes on while its host is off, and it gets what it has missed', long, async () => {
+  const oldCertificate = await peerCertificate()
   await killHost('node3')
   await expectDone(site.run(['rotate-certs', '--yes']))
-  await textOf(site, 'rotate-certs', '--yes')
-  await textOf(site, 'status')
-  await textOf(site, 'maintain')
   await expectDone(site.run(['up', '--yes']))
-  await expectDone(site.run('maintain'))
+  expect(await textOf(site, 0, 'maintain')).toBe('')
   await expectDone(site.run(['maintain', '--dry-run']))
-  expect(await textOf(site, 'status', '--metrics')).toMatch(/^etcd_deploy_member_held.*member="node3".* 1$/m)
+  expect(await textOf(site, 0, 'status', '--metrics')).toMatch(/^etcd_deploy_member_held.*member="node3".* 1$/m)
   expectOutcome(await site.run(['start', '--on', 'node3']), 1, [/member replace node3/])
 
   // An edit that nobody has applied is nothing that it has missed.
   await bootHost('node3')
   site.edit({ settings: { 'snapshot-count': 20_000 } })
-  await textOf(site, 'start', '--on', 'node3')
+  await expectDone(site.run(['start', '--on', 'node3']))
+  expect(await peerCertificate()).not.toBe(oldCertificate)
   expect(await hostOutput('node3', 'cat /etc/etcd/etcd.env')).not.toContain('20000')
   expect(await delivered('node3')).toBe(await delivered('node1'))
   site.edit({ settings: {} })
-  await textOf(site, 'status')
   await statusOf(site, 0)
 })
 

@@ -8,7 +8,7 @@ import { hostOutput, killHost, labHost, labReset, type NodeName } from '../../la
 import { bootHost } from '../support/boot-host.ts'
 import { leadership, loadClients } from '../support/cluster.ts'
 import { nodesInFile } from '../support/lost-hosts.ts'
-import { eventText, expectDone, expectOutcome, stoppedMembers } from '../support/run-events.ts'
+import { eventText, expectDone, expectOutcome, notesOf, stoppedMembers } from '../support/run-events.ts'
 import { newSite } from '../support/site.ts'
 import { startGo } from '../support/start-go.ts'
 import { statusOf, textOf } from './support.ts'
@@ -47,12 +47,9 @@ test.runIf(canBuildGoClient)(
     onTestFinished(() => [ana, ben].forEach((site) => site.remove()))
     expect(east).toContain((await leadership('node5')).leader)
     expect((await statusOf(ana, 0)).quorum.survivesAnyZone).toBe(true)
-    // Zones are far from each other.
-    const metrics = await hostOutput(
-      'node1',
-      "ss -tin state established '( dport = :2380 )'; iptables -w -t nat -nvL PREROUTING",
-    )
-    expect(metrics).toMatch(/^ *[1-9]\d* +\S+ REDIRECT/m)
+    // The connections from other zones take the way with the delay.
+    const rules = await hostOutput('node1', 'iptables -w -t nat -nvL PREROUTING')
+    expect(rules).toMatch(/^ *[1-9]\d* +\S+ REDIRECT/m)
     const goClient = await startGo(ana)
     const recorder = await startRecorder({ ...(await loadClients(ana)), writers: 2, rate: 0.05 })
     onTestFinished(() => recorder.abandon())
@@ -73,7 +70,9 @@ test.runIf(canBuildGoClient)(
     ])
     expect(held.zones?.map(({ survivesLoss }) => survivesLoss)).toEqual([true, false, false])
     expect(JSON.stringify(held)).not.toMatch(/member (remove|replace)/)
-    await textOf(ben, 'status')
+    expect(await textOf(ben, 4, 'status')).toContain(
+      'does not survive the loss of zone west (1 left) or north (2 left)',
+    )
     await expectDone(ben.run('maintain'))
 
     // Ben's work goes on as far as the quorum allows: new certificates need no restart, a new setting does.
@@ -93,7 +92,7 @@ test.runIf(canBuildGoClient)(
 
     // The last member of the zone gets all that before it starts.
     ana.edit(ben.inventory)
-    await textOf(ana, 'start', '--on', 'east')
+    await expectDone(ana.run(['start', '--on', 'east']))
     expect((await statusOf(ana, 0)).drift.changes).toEqual([])
 
     // The zone is lost for good, and rebuilt.
@@ -101,13 +100,15 @@ test.runIf(canBuildGoClient)(
     await expect
       .poll(async () => (await statusOf(ben, 1)).zones?.[0]?.next.at(-1), { timeout: 60_000 })
       .toContain('member remove node1 node2')
-    await textOf(ben, 'status')
-    await textOf(ben, 'member', 'remove', 'east', '--yes')
+    expect((await textOf(ben, 1, 'status')).match(/^✖ (node|zone).*/gm)).toEqual([expect.stringContaining('zone east')])
+    const removal = await ben.run(['member remove', 'east', '--yes'])
+    expectOutcome(removal, 0, [/cannot survive the loss of zone west/])
+    expect(notesOf(removal).match(/snapshot saved/g)).toHaveLength(1)
     expect(nodesInFile(ben)).toEqual(['node3', 'node4', 'node5'])
     await newHosts(['node1', 'node2'])
     ben.edit({ nodes })
     await expectDone(ben.run(['member add', 'east']))
-    await textOf(ben, 'maintain')
+    expect(await textOf(ben, 0, 'maintain')).toContain('move the leader to zone east')
     expect(east).toContain((await leadership('node5')).leader)
     expect((await statusOf(ben, 0)).quorum).toMatchObject({ voters: 5, survivesAnyZone: true })
 

@@ -10,9 +10,9 @@ export async function statusOf(site: Site, exitCode: number): Promise<ClusterSta
   return JSON.parse(stdout.split('\n').find((line) => line.includes('"type":"status"')) ?? '') as ClusterStatus
 }
 
-/** What a person reads. */
-export async function textOf({ file, env }: Site, ...args: string[]): Promise<string> {
-  const { stdout, stderr } = await runEtcdDeploy([...args, '-i', file], { env, timeoutMs: 150_000 })
-  console.log(args.join(' '), '\n' + stdout + stderr)
+/** Returns what a person reads, and expects the exit code. */
+export async function textOf({ file, env }: Site, exitCode: number, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runEtcdDeploy([...args, '-i', file], { env, timeoutMs: 150_000 })
+  expect(code, stdout + stderr).toBe(exitCode)
   return stdout + stderr
 }

@@ -25,10 +25,13 @@ WantedBy=multi-user.target
 
 async function buildRelay(): Promise<string> {
   const source = join(import.meta.dirname, 'main.go')
-  const folder = await cachedFolder(join(cache, 'delay', hashOfFiles([source])), async (scratch) => {
-    const options = { cwd: scratch, env: { CGO_ENABLED: '0' }, timeoutMs: 600_000 }
-    await mustRun('go', ['build', '-trimpath', '-o', 'bin/relay', source], options)
-    return join(scratch, 'bin')
-  })
+  const folder = await cachedFolder(
+    join(cache, 'delay', hashOfFiles(['main.go'], import.meta.dirname)),
+    async (scratch) => {
+      const options = { cwd: scratch, env: { CGO_ENABLED: '0' }, timeoutMs: 600_000 }
+      await mustRun('go', ['build', '-trimpath', '-o', 'bin/relay', source], options)
+      return join(scratch, 'bin')
+    },
+  )
   return join(folder, 'relay')
 }
