@@ -73,7 +73,18 @@ test('a hold blocks no repair, and does not outlast its member', long, async () 
   await expectDone(site.run(['member replace', 'node3', '--yes']))
   await statusOf(site, 0)
 
+  // The held member is the only survivor of a lost zone.
+  const zoneOf = (name: string): string => (name === 'node3' ? 'west' : 'east')
+  const nodes = Object.entries(site.inventory.nodes).map(([name, node]) => [name, { ...node, zone: zoneOf(name) }])
+  site.edit({ nodes: Object.fromEntries(nodes) })
+  expect(await textOf(site, 0, 'plan', '--detailed-exitcode')).toContain('cannot survive the loss of zone east')
+  await hostOutput('node3', 'etcdctl put kept yes')
   await expectDone(site.run(hold))
+  await Promise.all([killHost('node1'), killHost('node2')])
+  await expectDone(site.run(['recover', '--gone', 'east', '--yes']))
+  expect(await hostOutput('node3', 'etcdctl get kept --print-value-only')).toBe('yes\n')
+
+  await expectDone(site.run([...hold, '--yes']))
   await expectDone(site.run(['down', '--yes']))
   expect(await hostOutput('node3', 'ls /etc/systemd/system')).not.toContain('etcd')
 })

@@ -112,6 +112,7 @@ test.runIf(canBuildGoClient)(
     expect(east).toContain((await leadership('node5')).leader)
     expect((await statusOf(ben, 0)).quorum).toMatchObject({ voters: 5, survivesAnyZone: true })
 
+    // On a busy machine, the election after the loss of the leader's zone may outlast a few requests.
     expectUnharmed(await recorder.stop(), { failed: 10 })
     expect(goClient.events.filter(({ what }) => what === 'lease lost')).toEqual([])
   },
