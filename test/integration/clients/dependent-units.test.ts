@@ -149,7 +149,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
 
   test('a restart that fails and is rolled back leaves them running', async () => {
     const { service } = site.inventory
-    site.edit({ service: { dropIn: ['ExecStartPre=/bin/false'] } })
+    site.edit({ service: { dropIn: ['LimitNOFILE=4'] } })
     expect((await site.run(['up', '--on', 'node2'])).code).toBe(1)
     site.edit({ service: { ...service } })
     expect(Object.values(await processesOf('node2', all))).not.toContain(0)
