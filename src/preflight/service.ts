@@ -1,4 +1,3 @@
-import { isWithin } from '#base/is-within.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { memberEnv } from '#deployed/member-env.ts'
 import { unitWords } from '#deployed/service/unit-lines.ts'
@@ -208,6 +207,11 @@ const hidingKeys = new Set([
   'ReadOnlyPaths',
   'ReadOnlyDirectories',
 ])
+
+function isWithin(path: string, directory: string): boolean {
+  const folder = directory.replace(/\/+$/, '')
+  return directory.startsWith('/') && (path === folder || path.startsWith(`${folder}/`))
+}
 
 /**
  * Finds drop-ins that take something away: an empty `EnvironmentFile=`, `ExecStartPre=` or `ExecStartPost=`, which

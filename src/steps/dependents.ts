@@ -32,7 +32,7 @@ export const startDependents: HostsStep = {
 }
 
 /** Adds to the reason for a stop or restart what becomes of the units that depend on the member. */
-export function withDependents(why: string, job: 'stop' | 'restart', hostState: ReachedHost | undefined): string {
+export function reasonWithDependents(why: string, job: 'stop' | 'restart', hostState: ReachedHost | undefined): string {
   const { running = [], bound = [] } = hostState?.dependents ?? {}
   const stopped = job === 'stop' ? bound : []
   const spared = running.filter((name) => !stopped.includes(name))

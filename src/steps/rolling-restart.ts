@@ -7,7 +7,7 @@ import { certificateAddressPattern, peersToReach, reachesPeers } from '#observe/
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { renumberings, renumberingText } from '#observe/renumbered.ts'
 import { reachedHosts, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { withDependents } from './dependents.ts'
+import { reasonWithDependents } from './dependents.ts'
 import { withRenumberedFiles } from './renumber-files.ts'
 import { restartMember } from './scripts/start-and-restart.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
@@ -121,7 +121,7 @@ function restartChange(
   return {
     host,
     what: 'restart the member',
-    why: withDependents(why, 'restart', hostState),
+    why: reasonWithDependents(why, 'restart', hostState),
     ...(diff === '' ? {} : { diff }),
     takesDown: host,
     script: {

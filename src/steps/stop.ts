@@ -6,7 +6,7 @@ import { memberAccess } from '#observe/etcdctl-shell.ts'
 import { isLeader, successorsOf, stopOrderOf, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
 import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
-import { withDependents } from './dependents.ts'
+import { reasonWithDependents } from './dependents.ts'
 import { hostChange, stopped } from './host-change.ts'
 import { memberState } from './scripts/startup-failure.ts'
 
@@ -22,7 +22,7 @@ export const stopAll: HostsStep = {
     const followers = running.filter(([, hostState]) => !isLeader(hostState))
     return (followers.length > 0 ? followers : running).flatMap(([host, hostState]) =>
       stopChange(cluster, host, {
-        why: withDependents('the whole cluster is being stopped', 'stop', hostState),
+        why: reasonWithDependents('the whole cluster is being stopped', 'stop', hostState),
         transferee: '',
       }),
     )
@@ -40,7 +40,7 @@ export const stopInTurn: HostsStep = {
         // The members that may take over the leadership, or '' if there is nothing to transfer.
         const transferee = isLeader(hostState) ? (successorsOf(cluster, observed, host) ?? '') : ''
         const changes = stopChange(cluster, host, {
-          why: withDependents('requested by this command', 'stop', hostState),
+          why: reasonWithDependents('requested by this command', 'stop', hostState),
           transferee,
         })
         // `takesDown` makes the engine apply these changes one at a time, each after a quorum check.

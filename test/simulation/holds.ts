@@ -2,7 +2,7 @@ import { holdPath } from './model/service.ts'
 import type { World } from './model/world.ts'
 
 /** The nodes whose hosts have the drop-in of a hold, also if they are switched off. */
-export function heldNodes({ machines }: World): string[] {
+function heldNodes({ machines }: World): string[] {
   return machines.flatMap(({ node, files }) => (node !== undefined && files.has(holdPath('etcd')) ? node : []))
 }
 

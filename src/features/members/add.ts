@@ -30,7 +30,6 @@ import {
   type OperationOptions,
   type OperationPlan,
 } from '#session/operation/run.ts'
-import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
@@ -38,6 +37,7 @@ import { amongMembers } from '#session/without-new-nodes.ts'
 import { announceZones, placedVoters } from '#session/zones.ts'
 import { joinsAsLearner, newMemberEntry } from './add-steps.ts'
 import { memberOperationArgs } from './arguments.ts'
+import { reportMemberEndpoints } from './endpoints.ts'
 import { addPendingCleanup } from './pending-cleanup.ts'
 import { planJoin, type JoinPlan } from './suspended.ts'
 
@@ -49,7 +49,7 @@ const operationName = 'member add'
  */
 export function memberAdd(words: readonly string[], options: OperationOptions): Promise<ExitCode> {
   return withSession({ command: operationName, reachAlso: recordedMovingHosts }, options, async (session) => {
-    const { cluster, emit } = session
+    const { cluster } = session
     const names = expandZones(cluster.nodes, words)
     if (options.abort === true) return runOperation(session, options, operationOf(session, options, names))
     // Many users try `member add` first, but only the inventory can give a new node its address.
@@ -63,7 +63,7 @@ export function memberAdd(words: readonly string[], options: OperationOptions): 
     const announce: Announce = (after, before) => (announcement ??= announceZones(session, after, before))
     for (const index of ordered.keys())
       await runOperation(session, options, operationOf(session, options, ordered.slice(index), announce))
-    reportEndpoints(emit, cluster)
+    await reportMemberEndpoints(session, cluster)
     return exitCode.done
   })
 }

@@ -12,9 +12,9 @@ import { operationNode } from '#preflight/typed-operation.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { LocalCluster } from '#session/load-cluster.ts'
 import type { OperationOptions } from '#session/operation/run.ts'
-import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { announceZones, placedVoters } from '#session/zones.ts'
+import { reportMemberEndpoints } from './endpoints.ts'
 import { cleanupNamed, readPendingCleanups } from './pending-cleanup.ts'
 import { checkRemovals, removalOrder } from './removal-order.ts'
 import { hostsOfRemoval, removeMember } from './remove.ts'
@@ -51,7 +51,7 @@ async function removeSeveral(
   begun: string | undefined,
   options: OperationOptions,
 ): Promise<ExitCode> {
-  const { emit, state } = fullSession
+  const { state } = fullSession
   const { ordered, firstMember } = await confirmRemovals(fullSession, words, begun)
   const { useBackup: _, ...otherFlags } = options
   const withoutSnapshot = { ...otherFlags, snapshot: false }
@@ -71,7 +71,7 @@ async function removeSeveral(
     const connections = new Map([...session.connections].filter(([host]) => host !== word))
     session = { ...session, cluster: afterRemovalOf(session.cluster, word), connections }
   }
-  reportEndpoints(emit, session.cluster)
+  await reportMemberEndpoints(session, session.cluster)
   return exitCode.done
 }
 

@@ -33,7 +33,6 @@ import {
   type OperationOptions,
   type OperationPlan,
 } from '#session/operation/run.ts'
-import { reportEndpoints } from '#session/print-cluster.ts'
 import type { Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { runStages } from '#session/stages/run-stages.ts'
@@ -41,6 +40,7 @@ import { amongMembers } from '#session/without-new-nodes.ts'
 import { announceZones, placedVoters } from '#session/zones.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
+import { reportMemberEndpoints } from './endpoints.ts'
 import {
   addPendingCleanup,
   cleanupNamed,
@@ -309,7 +309,7 @@ async function planRemoval(
         word,
         isRepeated: isRepeated && resumedRecord === undefined,
       })
-      if (options.isOneOfSeveral !== true) reportEndpoints(emit, cluster)
+      if (options.isOneOfSeveral !== true) await reportMemberEndpoints(session, cluster)
     },
   }
 }

@@ -36,13 +36,13 @@ import { confirmedIf, type RecordVerdict } from '#session/operation/host-records
 import { beginOperation, movingHosts } from '#session/operation/record.ts'
 import { movesRecorded } from '#session/operation/recorded-places.ts'
 import { runOperation, type BeforeRun, type OperationOptions, type OperationPlan } from '#session/operation/run.ts'
-import { reportEndpoints } from '#session/print-cluster.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { refuseEarly } from '#session/stages/preflight-run.ts'
 import { announceZones, placedVoters } from '#session/zones.ts'
 import { reportOldData } from './archive-old-data.ts'
 import { memberOperationArgs } from './arguments.ts'
 import { confirmLeaving } from './clients.ts'
+import { reportMemberEndpoints } from './endpoints.ts'
 import {
   checkOwnSshAddress,
   checkSameAddress,
@@ -232,12 +232,11 @@ async function planReplacement(
       )
       return replaceAndDisarm(editedMemberSession, options, stages, { observed, about: { ...about, ...change } })
     },
-    report: (edited, outcome) => {
+    report: async (edited, outcome) => {
       reportOldData(edited, name, observed, outcome.observed)
       if (oldHost !== undefined) warnOfOldHost(edited, name, oldHost)
       refuse(session, secretWarnings)
-      reportEndpoints(session.emit, edited.cluster)
-      return Promise.resolve()
+      await reportMemberEndpoints(session, edited.cluster)
     },
   }
 }

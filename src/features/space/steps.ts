@@ -16,7 +16,7 @@ import { linkedVoters } from '#observe/network/failed-links.ts'
 import { othersHaveQuorum } from '#observe/quorum-of-others.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
 import { catchUp, catchUpName } from '#steps/catch-up.ts'
-import { startDependents, withDependents } from '#steps/dependents.ts'
+import { startDependents, reasonWithDependents } from '#steps/dependents.ts'
 import { memberFailure, memberState } from '#steps/scripts/startup-failure.ts'
 import { start } from '#steps/start.ts'
 import { withGrowth } from '#steps/with-growth.ts'
@@ -143,7 +143,7 @@ function defragChange(
   return {
     ...longChange(node, observed),
     what: defragNames[way],
-    why: way === 'stopped' ? withDependents(sizes, 'stop', hostState) : sizes,
+    why: way === 'stopped' ? reasonWithDependents(sizes, 'stop', hostState) : sizes,
     takesDown: name,
     script: withGrowth(
       { text: scripts[way], args: [transferee, ...offlineArgs, ...memberArguments(cluster, node)] },

@@ -1,7 +1,7 @@
-import { isWithin } from '#base/is-within.ts'
 import { refusalOn, warningOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { isWithin } from '#inventory/paths/host-path.ts'
 import { isHealthy } from '#observe/members.ts'
 import { reached, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { checkLostFiles } from '../data/lost-files.ts'

@@ -43,7 +43,8 @@ export function askingBeforeDowntime(
     // A prediction does not know the links of the members that it has restarted, so check the observed state too.
     // The steps before a restart may repair any file, which a prediction does not show.
     const refusals = predictStops(stages, selectedNodes, { desired, observed }).flatMap(({ stop, predicted }) => {
-      const repairing = { ...stop, repairs: ['/'] }
+      // Every absolute path lies within the empty one.
+      const repairing = { ...stop, repairs: [''] }
       return guard(repairing, desired, predicted) ?? guard(repairing, desired, observed) ?? []
     })
     // `allowedBy` is the flag that overrides a refusal. Report one without such a flag first, as consent would not

@@ -5,7 +5,7 @@ import { readDependents, readNextStart } from '#observe/parse/next-start.ts'
 import type { ObservedFile, ObservedState, ReachedHost } from '#observe/state.ts'
 import { nextStartWarnings } from '#preflight/quorum/next-start.ts'
 import { guard, type Stop } from '#preflight/quorum/restart.ts'
-import { withDependents } from '#steps/dependents.ts'
+import { reasonWithDependents } from '#steps/dependents.ts'
 import { cluster, host } from '../../observe/samples.ts'
 
 const three = cluster()
@@ -33,9 +33,9 @@ function node1(lines: string[], more: Partial<ReachedHost> = {}, without = ''): 
     [layout.etcd, file('')],
     [layout.serverKey, file('')],
   ])
-  for (const folder of ['snap', 'wal']) files.set(`${three.paths.data}/member/${folder}`, file(''))
+  for (const folder of ['snap', 'wal']) files.set(`/var/lib/etcd/member/${folder}`, file(''))
   files.delete(without)
-  const environment = { ...usual.process?.environment, DEPLOYED_UNIT: 'a', ETCD_DATA_DIR: three.paths.data }
+  const environment = { ...usual.process?.environment, DEPLOYED_UNIT: 'a', ETCD_DATA_DIR: '/var/lib/etcd' }
   const nextStart = readNextStart([...lines, ...sameIds, 'gid 999'])
   return { ...usual, files, process: { executable: layout.etcd, upS: 9, environment, nextStart } }
 }
@@ -87,7 +87,7 @@ describe('a stop', () => {
     ['/var/lib/etcd/member/snap/db', true],
     ['/var/lib/etcd/member.old/snap/db', false],
   ])('is refused if %s is open, and another file is at the path', (name, isHidden) => {
-    const { error } = refusal(node1([`lost ${name}`], { mounts: ['/', '/var/lib/etcd'] }), { repairs: ['/'] }) ?? {}
+    const { error } = refusal(node1([`lost ${name}`], { mounts: ['/', '/var/lib/etcd'] }), { repairs: [''] }) ?? {}
     expect(error).toMatchObject({ code: 'data-replaced' })
     expect(error?.next.join('\n').includes('umount /var/lib/etcd')).toBe(isHidden)
   })
@@ -99,9 +99,11 @@ test('a reason names the dependent units, and only valid names of units', () => 
     'bound-dependents': ['b@x\\x2dy.service 2'],
   }
   const hostState = host(three, 'node1', { dependents: readDependents((name) => sections[name] ?? []) })
-  expect(withDependents('why', 'stop', hostState)).toMatch(
+  expect(reasonWithDependents('why', 'stop', hostState)).toMatch(
     /^why; .*stop and start.*: b@x\\x2dy\.service; .*running: a\.service$/,
   )
-  expect(withDependents('why', 'restart', hostState)).toMatch(/^why; [^;]*running: a\.service, b@x\\x2dy\.service$/)
-  expect(withDependents('why', 'stop', host(three, 'node1'))).toBe('why')
+  expect(reasonWithDependents('why', 'restart', hostState)).toMatch(
+    /^why; [^;]*running: a\.service, b@x\\x2dy\.service$/,
+  )
+  expect(reasonWithDependents('why', 'stop', host(three, 'node1'))).toBe('why')
 })
