@@ -1,9 +1,11 @@
 import {
+  accounts,
   backupTimers,
   binaries,
   certificates,
   configuration,
   definePlaybook,
+  directories,
   discardRollbackFiles,
   etcdctl,
   stage,
@@ -21,7 +23,7 @@ import { upgradeMembers, upgradeStopped } from '#features/upgrade/steps.ts'
  * log entries up to this raft index, so all members first take a raft snapshot beyond it.
  */
 export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?: 'begun' | 'cancelled' }): Playbook {
-  const prepare = [discardRollbackFiles, start, stageBinaries]
+  const prepare = [accounts, directories, discardRollbackFiles, start, stageBinaries]
   const earlierStages = [
     ...(past === undefined
       ? []
@@ -29,6 +31,9 @@ export default function upgrade({ past, downgrade }: { past?: bigint; downgrade?
     ...(downgrade === 'begun' ? [downgradeStage([...prepare, enableDowngrade, awaitStorageVersion])] : []),
   ]
   const steps = [
+    // These repair what would keep a member from starting, as `up` is refused during an upgrade.
+    accounts,
+    directories,
     discardRollbackFiles,
     certificates,
     stageBinaries,

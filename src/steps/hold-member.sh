@@ -6,3 +6,5 @@ move_file "$1.new" "$1"
 save_changes
 systemctl daemon-reload
 shift 2
+# shellcheck disable=SC2034 # For stop-member.sh
+is_held=yes

@@ -8,4 +8,6 @@ transferee=$1; shift
 
 echo 'state stopping'
 stop_unit
+# A hold outlasts a boot, at which the units that are bound to the member cannot start.
+[ -z "${is_held:-}" ] || [ ! -f "$dependents_record" ] || cp -- "$dependents_record" "$record_over_reboot"
 systemctl reset-failed "$unit" 2>/dev/null || :

@@ -37,8 +37,8 @@ interface Release {
  */
 export async function catchUpHeld(session: Session, options: ChangeOptions, release: Release): Promise<void> {
   const observed = withoutHeld(session.cluster, release.observed)
-  // No command changes a cluster in which no member runs.
-  if (reachedHosts(observed).every(([, { process }]) => process === undefined)) return
+  // No command changes a cluster whose members are all held.
+  if (reachedHosts(observed).length === 0) return
   try {
     await installMissed(session, options, { ...release, observed })
   } catch (error) {
@@ -107,6 +107,8 @@ async function clusterOfOthers(session: Session, { names, observed, change }: Re
   // An unfinished operation has applied a part of the file, which the record lacks.
   if (change.operation !== undefined) return session.cluster
   const { cluster: applied } = await appliedCluster(session.cluster, await session.state.openPki())
+  // No process shows which settings the others have.
+  if (reachedHosts(observed).every(([, { process }]) => process === undefined)) return applied
   const [ofApplied, ofFile] = await Promise.allSettled(
     [applied, session.cluster].map((cluster) => driftOfOthers({ ...session, cluster, on: undefined }, observed)),
   )

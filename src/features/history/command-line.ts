@@ -15,7 +15,11 @@ export function commandLine(command: string, args: readonly string[]): string {
       return recordsOnly.test(word) || (word.startsWith('--on=') && isPlain(word)) ? word : []
     })
     // The name of the user's program is no secret, but its arguments may be.
-    const program = args[end + 1] ?? ''
+    const isOptionOrValue = (word: string, index: number): boolean =>
+      word.startsWith('-') || ['--on', '-i', '--inventory'].includes(beforeDashes[index - 1] ?? '')
+    // If the user's words begin before the dashes, an argument follows these.
+    const beginsAtDashes = beforeDashes.filter((word, index) => !isOptionOrValue(word, index)).length <= 1
+    const program = beginsAtDashes ? (args[end + 1] ?? '') : ''
     return [command.split(' ')[0], ...options, ...(isPlain(program) ? ['--', program] : []), hidden].join(' ')
   }
   const words = beforeDashes

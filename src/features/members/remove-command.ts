@@ -121,5 +121,7 @@ async function confirmRemovals(
   const ordered = [
     ...new Set([...(begun === undefined ? [] : [begun]), ...others.filter((word) => !isSkipped(word)), ...members]),
   ]
-  return { ordered, firstMember: begun ?? members[0] }
+  // Only the removal of a listed member saves a snapshot.
+  const listed = leavers.flatMap(({ leaver }) => (leaver !== undefined && isListed(leaver.id) ? leaver.name : []))
+  return { ordered, firstMember: ordered.find((name) => listed.includes(name)) ?? ordered[0] }
 }

@@ -8,6 +8,7 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { isHealthy, memberHost, voters } from '#observe/members.ts'
 import { reached, reachedHosts, withFiles, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { predictedBinaryFiles } from '#steps/binaries.ts'
+import { withRenumberedFiles } from '#steps/renumber-files.ts'
 import { restartStep, restartIfOutdated, type RestartRule } from '#steps/rolling-restart.ts'
 import { releaseOf } from './upgrade-path.ts'
 
@@ -53,7 +54,14 @@ function isDown(hostState: ReachedHost): boolean {
 
 /** A rolling restart that also writes the member's new unit and environment file. `reasonFor` selects the members. */
 function upgradeStep(name: string, reasonFor: RestartRule['reasonFor']): EtcdStep {
-  return restartStep({ name, replaces: restartIfOutdated.replaces, reasonFor, alter: toNewRelease })
+  return restartStep({
+    name,
+    replaces: restartIfOutdated.replaces,
+    reasonFor,
+    // `up`, which usually renumbers the files, is refused during an upgrade.
+    alter: (change, member, desired, observed) =>
+      withRenumberedFiles(toNewRelease(change, member, desired, observed), desired.cluster, observed),
+  })
 }
 
 /** Turns the plain restart of a member into one with the new release. */

@@ -1,6 +1,5 @@
 import type { MemberEntry } from '#etcd/etcdctl-output.ts'
-import { storedMembersCurrentSince } from '#etcd/releases/changes.ts'
-import { keepsMembersAsAdded } from '#etcd/releases/changes.ts'
+import { keepsMembersAsAdded, storedMembersCurrentSince } from '#etcd/releases/changes.ts'
 import { atLeast } from '#etcd/releases/versions.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import type { ObserveContext } from '../hosts.ts'

@@ -40,11 +40,12 @@ const essential: ReadonlySet<string> = new Set(['addresses', 'accounts', 'stat',
 
 /**
  * The absence of a file or a process is an answer. The probe runs in the C locale, so these texts stand for ENOENT,
- * ENOTDIR, EISDIR, ESRCH and EPIPE. Shells and the dynamic loader also print warnings about programs that then work.
+ * ENOTDIR, EISDIR, ESRCH and EPIPE. Shells and the dynamic loader also print warnings about programs that then work,
+ * and `ip` one about a container's interface that has come or gone during its dump.
  */
 function isHarmless(line: string): boolean {
   if (line.includes('error while loading shared libraries')) return false
-  return /No such (file|process)|Not a directory|Is a directory|Broken pipe|\b[Ww]arning: |ld\.so: |no version information/.test(
+  return /No such (file|process)|Not a directory|Is a directory|Broken pipe|\b[Ww]arning: |ld\.so: |no version information|Dump was interrupted/.test(
     line,
   )
 }

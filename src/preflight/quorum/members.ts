@@ -48,6 +48,7 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
 export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
   const all = linkedVoters(cluster, observed)
   if (all.every((voter) => voter.name === name)) return onlyMemberRefusal(name, 'replaced')
+  const held = [...holdsIn(cluster, observed).keys()].filter((other) => other !== name)
   return [
     ...refusalOfVerdict(mayRemove(name, all), name, 'cannot be replaced now: it cannot be removed', []),
     ...refusalOfVerdict(
@@ -58,7 +59,11 @@ export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed:
       name,
       'cannot be replaced now: it could be removed, but not added again',
       all.some((voter) => voter.name === name && voter.health !== 'healthy') && mayBeDead(cluster, name, observed)
-        ? [`if they are lost too: ${suggest`member remove ${name}`}, and add it again after their replacement`]
+        ? [
+            held.length === 0
+              ? `if they are lost too: ${suggest`member remove ${name}`}, and add it again after their replacement`
+              : `while ${held.join(', ')} must stay held: ${suggest`member remove ${name}`}, and add it again after the hold`,
+          ]
         : [],
     ),
     ...checkStopForRemoval(cluster, name, observed),

@@ -16,6 +16,7 @@ fi
 . ./hand-over.sh
 
 state stopping
+[ -z "${renumbered:-}" ] || renumber_files
 begin_restart
 await_member "$deadline" "$old_pid" || report_and_roll_back
 forget_previous

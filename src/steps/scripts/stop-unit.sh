@@ -4,7 +4,7 @@
 . ../../observe/member/dependents.sh
 
 dependents_record=${ed_lock_dir:-/nonexistent}/dependents stopped_mark=${ed_lock_dir:-/nonexistent}/stopped-by-a-run
-# shellcheck disable=SC2034 # For reboot-host.sh and start-dependents.sh
+# shellcheck disable=SC2034 # Scripts that source this use it
 record_over_reboot=/var/lib/etcd-deploy/${unit%.service}/dependents
 # With this option, systemd passes a stop or restart on to no unit. Only those with BindsTo= still follow a stop.
 alone=--job-mode=ignore-requirements

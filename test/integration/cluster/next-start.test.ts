@@ -2,11 +2,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 
 import { coded } from '../../facts.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { newestRelease } from '../../lab/releases/versions.ts'
 import { processesOf } from '../support/dependent-units.ts'
 import { harmfulChanges, repairsIn } from '../support/host-changes.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventsOf, eventText, expectDone, expectOutcome, stoppedMembers } from '../support/run-events.ts'
-import type { Site } from '../support/site.ts'
+import { fetchTarball, type Site } from '../support/site.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const onAll = (script: string) => Promise.all(hosts.map((host) => hostOutput(host, script)))
@@ -70,6 +71,15 @@ describe('hosts that somebody has changed under running members', { timeout: 300
     expect(plan.stdout.match(/its group now has the ID 2500/g)).toHaveLength(2)
     const up = await site.run('up')
     expect(stoppedMembers(up).toSorted(), eventText(up)).toEqual(['node2', 'node3'])
+    await expectDone(site.run('status'))
+  })
+
+  test('an interrupted upgrade repairs new IDs itself', async () => {
+    site.edit({ version: newestRelease, binaries: { file: await fetchTarball(newestRelease) } })
+    const upgrade = ['upgrade', '--yes', '--no-snapshot']
+    await site.run(upgrade, { killAfter: '"change-end".*"push etcd' })
+    await onAll('groupmod -g 2600 etcd')
+    await expectDone(site.run(upgrade))
     await expectDone(site.run('status'))
   })
 

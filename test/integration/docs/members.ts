@@ -30,6 +30,12 @@ export function members(site: Site): Record<string, Followed> {
         'etcd-deploy member replace node3': { after: () => expectRepaired(hosts) },
       },
     },
+    'docs/zones.md': {
+      steps: {
+        'etcd-deploy member remove west': { untried: 'it needs zones: test/integration/zones' },
+        'etcd-deploy member add west': { untried: 'it needs zones: test/integration/zones' },
+      },
+    },
     'docs/members.md': {
       names: [['10.0.0.9', labHost('node3').address]],
       steps: {

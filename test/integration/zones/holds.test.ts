@@ -2,6 +2,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { hostOutput, killHost, labReset, onHost, type NodeName } from '../../lab/lab.ts'
 import { bootHost } from '../support/boot-host.ts'
+import { installScript } from '../support/dependent-units.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectDone, expectOutcome } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -64,6 +65,22 @@ test('work goes on while its host is off, and it gets what it has missed', long,
   expect(await delivered('node3')).toBe(await delivered('node1'))
   site.edit({ settings: {} })
   await statusOf(site, 0)
+})
+
+test('it gets a revocation also if the others are stopped, and its bound units after a boot', long, async () => {
+  await hostOutput('node3', installScript(['app-bound']))
+  await expectDone(site.run(hold))
+  await expectDone(site.run(['certs issue', 'guest']))
+  await expectDone(site.run(['certs revoke', 'guest', '--yes']))
+  await killHost('node3')
+  await bootHost('node3')
+  await expectDone(site.run(['stop', '--on', 'node1,node2', '--allow-downtime']))
+  await expectDone(site.run(['start', '--on', 'node1,node2,node3']))
+  const [first, held] = await Promise.all(
+    (['node1', 'node3'] as const).map((host) => hostOutput(host, 'sha256sum /etc/etcd/tls/client.crl')),
+  )
+  expect([held, await stateOf('app-bound')]).toEqual([first, 'active'])
+  await hostOutput('node3', 'systemctl disable -q --now app-bound')
 })
 
 test('a hold blocks no repair, and does not outlast its member', long, async () => {

@@ -132,7 +132,7 @@ describe('a host with two possible addresses', () => {
         `root@127.0.0.1, port ${refusing.port}: the connection to 127.0.0.1, port ${refusing.port} was refused: by a firewall or its rate limit, or because no sshd listens there (ECONNREFUSED)`,
         `root@127.0.0.2, port ${silent.port}: no answer within 0.4 s from 127.0.0.2, port ${silent.port}`,
       ].join('\n'),
-      next: [expect.stringContaining('sshd runs'), expect.stringContaining('firewall')],
+      next: ['ufw limit', 'ufw insert', 'sshd runs', 'firewall'].map((words) => expect.stringContaining(words)),
     })
   })
 

@@ -3,6 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { adminName } from '#desired/certificate-requests.ts'
 import type { Cluster } from '#inventory/model.ts'
 import { localClientAddress } from '#inventory/network/urls.ts'
+import { hiddenHold } from '#observe/holds.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { isUsersClient } from '#pki/own-client.ts'
@@ -139,7 +140,8 @@ async function revokeOnHosts(
       for (const leaf of clients.slice(-maxTestedCertificates)) await verifyRejected(session, store.load(leaf))
   }
   const failIfUnreached = (): Promise<void> => {
-    const missing = [...observed.hosts.keys()].filter((name) => reached(observed, name) === undefined)
+    // A held member gets the list before it starts.
+    const missing = [...observed.hosts.keys()].filter((name) => !reached(observed, name) && !hiddenHold(observed, name))
     if (missing.length === 0) return Promise.resolve()
     const error = new DeployError({
       message: `the revocation list is not on ${missing.join(', ')}, which could not be reached`,

@@ -13,6 +13,7 @@ test.each([
   ['exec --rolling', 'exec --rolling --sudo -- mysql --password=hunter2 --abort', 'exec --rolling --sudo -- mysql …'],
   ['exec', 'exec --on node1,node2 --sudo -- etcdctl put key hunter2', 'exec --on node1,node2 --sudo -- etcdctl …'],
   ['exec', 'exec --on=node1 -- PASSWORD=hunter2 mysql', 'exec --on=node1 …'],
+  ['exec', 'exec etcdctl user add bob -- bob:hunter2', 'exec …'],
   ['exec --rolling', 'exec --rolling hunter2', 'exec --rolling …'],
   ['adopt --convert', 'adopt --convert --binaries https://mirror/hunter2', 'adopt --convert --binaries …'],
   ['run x', 'run TOKEN=hunter2 ana:hunter2@host -- hunter2', 'run … … …'],

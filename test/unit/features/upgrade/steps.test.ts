@@ -75,7 +75,10 @@ function planned(past: bigint | undefined, observed: ObservedState): string[][] 
   return stages.slice(first).flatMap((stage) => {
     const waves = allWaves(stage, desired, now)
     now = waves.flat().reduce((state, change) => change.predict(state), now)
-    return waves.map((wave) => wave.map(({ host: name, what }) => `${name}: ${what}`))
+    // The sample hosts have no directories.
+    return waves.map((wave) =>
+      wave.flatMap(({ host: name, what }) => (what === 'create directories' ? [] : `${name}: ${what}`)),
+    )
   })
 }
 
