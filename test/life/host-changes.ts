@@ -28,6 +28,8 @@ export async function changeHost(turn: Turn, name: string): Promise<void> {
   const { world, member: host } = turn
   const harmful = harmfulChanges.find((change) => change.name === name)
   // The controller must be up to date, or it would be refused for that.
+  turn.controller.write(turn.model.inventory)
+  turn.getSecrets()
   await turn.reach(['status'])
   if (harmful !== undefined) return expectRepair(turn, host, harmful)
   if (name === crashingClient) {
