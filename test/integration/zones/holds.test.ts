@@ -70,8 +70,8 @@ test('work goes on while its host is off, and it gets what it has missed', long,
 test('it gets a revocation also if the others are stopped, and its bound units after a boot', long, async () => {
   await hostOutput('node3', installScript(['app-bound']))
   await expectDone(site.run(hold))
-  await expectDone(site.run(['certs issue', 'guest']))
-  await expectDone(site.run(['certs revoke', 'guest', '--yes']))
+  await textOf(site, 0, 'certs', 'issue', 'guest')
+  await textOf(site, 0, 'certs', 'revoke', 'guest', '--yes')
   await killHost('node3')
   await bootHost('node3')
   await expectDone(site.run(['stop', '--on', 'node1,node2', '--allow-downtime']))
