@@ -233,6 +233,8 @@ export interface ObservedProcess {
 export interface ObservedNextStart {
   /** The present names of the open files of database and log that are not the files at the inventory's paths. */
   lostFiles: readonly string[]
+  /** The environment files and units that a drop-in requires, and that the host lacks. */
+  lacking: readonly string[]
   processIds: AccountIds
   /** The inventory's user and group, and their IDs, if both exist and the unit names them. */
   account: { user: string | undefined; group: string | undefined }

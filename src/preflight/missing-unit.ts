@@ -3,10 +3,10 @@ import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { hasLostData } from '#observe/member-state.ts'
-import { reachedHosts, type ObservedState } from '#observe/state.ts'
+import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
 import { missingDataError } from './data/missing.ts'
 
-/** `restart` and `start` write no files, so they cannot start members whose unit is missing or masked. */
+/** `restart` and `start` write no files, so they cannot start members whose unit or account is missing. */
 export function missingUnits(
   cluster: Cluster,
   observed: ObservedState,
@@ -21,7 +21,15 @@ export function missingUnits(
   const units = unloaded.filter((each) => !lost.includes(each))
   const masked = units.filter(([, { unit }]) => unit.isMasked === true).map(([host]) => host)
   const missing = units.map(([host]) => host).filter((host) => !masked.includes(host))
+  const withoutAccount = reachedHosts(observed).flatMap(([host, hostState]) =>
+    lacksAccount(hostState) && selectedNodes?.has(host) !== false && !hasLostData(cluster, host, observed) ? host : [],
+  )
   return [
+    ...problemOn(
+      withoutAccount,
+      { message: `the account ${service.user}:${service.group} does not exist` },
+      'create it and start the member',
+    ),
     ...lost.flatMap(([name, host]) => missingDataError(cluster, name, host, { observed })),
     ...problemOn(
       missing,
@@ -34,6 +42,12 @@ export function missingUnits(
       'remove the mask and start the member',
     ),
   ]
+}
+
+/** Whether the account of an installed member that does not run was deleted. */
+export function lacksAccount(hostState: ReachedHost | undefined): boolean {
+  if (hostState?.formed === undefined || !hostState.unit.loaded || hostState.process !== undefined) return false
+  return !hostState.accounts.user || !hostState.accounts.group
 }
 
 function problemOn(hosts: readonly NodeName[], headline: Headline, aim: string): Problem[] {

@@ -3,11 +3,12 @@ import { layoutOf } from '#deployed/layout.ts'
 import type { OperationRecord } from '#engine/operation.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
-import { runsOnDeletedData } from '#observe/data/member-data.ts'
+import { runsOnDeletedData, runsOnReplacedData } from '#observe/data/member-data.ts'
 import { hiddenHold, withoutHeld } from '#observe/holds.ts'
 import { reached, reachedHosts, type ObservedState } from '#observe/state.ts'
 import { admit } from './admit.ts'
 import { expiredOn, renewalLine } from './certificates/expired.ts'
+import { lacksAccount } from './missing-unit.ts'
 import { checkStartQuorum } from './quorum/start.ts'
 import { operationNodes } from './typed-operation.ts'
 import { statesIn, unfinishedOperation } from './unfinished.ts'
@@ -55,9 +56,13 @@ function withPresentFiles(cluster: Cluster, observed: ObservedState, local?: Ope
   const suffice = names.length > 0 && checkStartQuorum(cluster, observed, new Set(names)).length === 0
   if (!suffice && admitted.length > names.length)
     return { names: admitted, line: suggest`start --on ${admitted.join(',')}` }
+  if (names.some((name) => lacksAccount(reached(observed, name))))
+    return { names, line: suggest`up --on ${names.join(',')}` }
   // `start` without `--on` covers all members, and would fail at one that has lost its host or its data.
   const hasObstacle =
     all.some((name) => ['without data', 'lost'].includes(stateOf(name).kind)) ||
-    reachedHosts(observed).some(([name, hostState]) => runsOnDeletedData(clusterOn(cluster, name), hostState))
+    reachedHosts(observed).some(([name, hostState]) =>
+      [runsOnDeletedData, runsOnReplacedData].some((test) => test(clusterOn(cluster, name), hostState)),
+    )
   return { names, line: hasObstacle ? suggest`start --on ${names.join(',')}` : suggest`start` }
 }

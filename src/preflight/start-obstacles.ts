@@ -50,6 +50,12 @@ export function startObstacles(cluster: HostCluster, name: NodeName, hostState: 
     ...(accounts.group ? [] : [drift(layout.unit, `the group ${service.group} does not exist`)]),
     ...(changedIds.length === 0 ? [] : [drift(paths.config, renumberingText(changedIds))]),
     ...neededFiles(cluster, hostState).flatMap((path) => (files.has(path) ? [] : drift(path, `${path} is missing`))),
+    ...nextStart.lacking.map(plainPath).map((lacking) => ({
+      path: `${layout.unit}.d`,
+      cause: `a drop-in requires ${lacking}, which is missing`,
+      repair: `provide ${lacking}, or remove it from the drop-in: ${suggest`exec --sudo --on ${name} -- systemctl cat ${service.name}`}`,
+      isDrift: false,
+    })),
     // With other IDs, the account cannot reach the member's own files in any case.
     ...denials.filter(({ path }) => changedIds.length === 0 || !ownFolders(cluster).some((own) => isWithin(path, own))),
     ...(nextStart.untried === undefined ? [] : [untried]),

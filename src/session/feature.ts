@@ -1,18 +1,15 @@
 import type { Command } from '@commander-js/extra-typings'
 
-import type { ExitCode } from '#base/errors.ts'
 import { featuresAs } from '#base/feature-list.ts'
 import type { DeclaresFiles } from '#deployed/feature-files.ts'
 import type { Additions, Preparing } from '#desired/additions.ts'
 import { declaredOperations, type DeclaresOperations } from '#engine/declared-operations.ts'
-import type { Emit } from '#engine/events.ts'
-import type { LockLog } from '#host/host.ts'
-import type { Cluster } from '#inventory/model.ts'
 import type { DeclaresHostRecord } from '#observe/claim-rules.ts'
 import type { ObservedState } from '#observe/state.ts'
 import type { FindNeeded } from './operation/for-edit.ts'
 import type { RecordedOperation } from './operation/recorded.ts'
 import type { BeforeChange } from './operation/snapshot-before.ts'
+import type { RunRecorder } from './run-recorder.ts'
 import type { Session } from './session.ts'
 import type { SharesState } from './sharing.ts'
 import type { StatusSection } from './status-section.ts'
@@ -38,17 +35,6 @@ export interface Feature extends DeclaresOperations<OperationKind>, DeclaresFile
   recordRun?(run: Pick<Session, 'cluster' | 'connections'> & { command: string; id: string }): Promise<RunRecorder>
   /** Loads the code that shares `pki/` through the hosts. Called only if the inventory has `state`. */
   sharesState?: () => Promise<SharesState>
-}
-
-/** Collects the events, consents and exit code of one run, for the history of commands. */
-export interface RunRecorder extends LockLog {
-  emit: Emit
-  /** The user has agreed to the question that this flag answers. */
-  onConsent(flag: string): void
-  /** The run has recorded `after` as the applied inventory, in place of `before`. */
-  onApplied(before: Cluster, after: Cluster): Promise<void>
-  /** Never throws. */
-  end(code: ExitCode): Promise<void>
 }
 
 /** Declares an operation: a command with several stages, whose record lets it resume after an interruption. */

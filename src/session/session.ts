@@ -22,11 +22,12 @@ import { exitCodeOf } from '#ui/errors.ts'
 import type { WatchedStep } from './clients/before.ts'
 import { closeAll, reconnecting, wrongKeys } from './connect.ts'
 import { openDialog } from './dialog.ts'
-import { features, type RunRecorder } from './feature.ts'
+import { features } from './feature.ts'
 import { explainUnfinished } from './live-run.ts'
 import { openCluster, type OpenedCluster, type ConnectOverrides } from './open.ts'
 import type { ChangeOptions } from './options.ts'
 import { openRunOutput, type OutputOptions } from './run-output.ts'
+import type { RunRecorder } from './run-recorder.ts'
 import { fetchSharedState, withSharedState, type Sharing } from './sharing.ts'
 
 /** The inventory, connections and output of a running command. `withSession` creates it, and commands pass it on. */

@@ -85,7 +85,7 @@ function decide(
       return [...holds].flatMap(([name, hold]) => (session.on?.has(name) ? { error: new MemberHeld(name, hold) } : []))
     },
     ask: async () => {
-      warnOfDependents(session, recordedJob(record).on ?? [...observed.hosts.keys()], observed)
+      if (!cancels) warnOfDependents(session, recordedJob(record).on ?? [...observed.hosts.keys()], observed)
       // A reboot also stops the members of other clusters on the same hosts, so ask before the run begins.
       if (resumedRecord === undefined && recordedJob(record).reboot !== 'never')
         await confirmOtherEtcds(session, observed)

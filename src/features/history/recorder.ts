@@ -1,5 +1,6 @@
 import { exitCode } from '#base/errors.ts'
-import type { Feature, RunRecorder } from '#session/feature.ts'
+import type { Feature } from '#session/feature.ts'
+import type { RunRecorder } from '#session/run-recorder.ts'
 import { commandLine } from './command-line.ts'
 import { historyPath, maxListLength, runOf, type HistoryEntry, type HistoryLine } from './entry.ts'
 import { runOrigin, type RunOrigin } from './origin.ts'

@@ -10,6 +10,7 @@ export function readNextStart(lines: readonly string[]): ObservedNextStart {
       .map(Number)[0]
   return {
     lostFiles: values('lost'),
+    lacking: values('lacks'),
     processIds: { uid: number('process-uid'), gid: number('process-gid') },
     account: { user: values('user')[0], group: values('group')[0] },
     accountIds: { uid: number('uid'), gid: number('gid') },

@@ -72,7 +72,7 @@ groups=$nl$(getent group "$group" "$admin") || :
 case $groups in *"$nl$group:"*) echo group ;; esac
 case $groups in *"$nl$admin:"*) echo admin-group ;; esac
 section unit
-ask_systemd "$service.service" -p LoadState,ActiveState,SubState,Result,MainPID,NRestarts,UnitFileState,FragmentPath,NeedDaemonReload,DropInPaths,EnvironmentFiles,User,Group,SupplementaryGroups,RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo
+ask_systemd "$service.service" -p LoadState,ActiveState,SubState,Result,MainPID,NRestarts,UnitFileState,FragmentPath,NeedDaemonReload,DropInPaths,EnvironmentFiles,Requires,User,Group,SupplementaryGroups,RequiredBy,RequisiteOf,BoundBy,ConsistsOf,PropagatesStopTo
 unit=$shown
 echo "$unit"
 pid=${unit#*"$nl"MainPID=}; pid=${pid%%"$nl"*}

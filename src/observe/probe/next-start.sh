@@ -15,6 +15,27 @@ FILES
 # etcd opens an old file of the log for an instant, while it deletes that itself.
 if [ "$(lost_files)" ]; then sleep 0.2; lost_files; fi
 
+# What drop-ins require in addition to our unit.
+case $unit in *"${nl}DropInPaths=/"*)
+  while IFS= read -r line; do
+    case $line in
+    EnvironmentFile*' (ignore_errors=no)')
+      path=${line#*=}; path=${path% *}
+      # systemd expands wildcards here.
+      case $path in "$config/etcd.env" | *[*?[]*) ;; *) [ -e "$path" ] || printf 'lacks %s\n' "$path" ;; esac ;;
+    Requires=*)
+      for name in ${line#*=}; do
+        # The units of the inventory have a section of their own. A quoted name belongs to a mount with an escape.
+        case " $required " in *" $name "*) continue ;; esac
+        case $name in *\"* | *.slice | sysinit.target) continue ;; esac
+        case $(systemctl show -p LoadState -- "$name") in *=not-found | *=masked) printf 'lacks %s\n' "$name" ;; esac
+      done ;;
+    esac
+  done <<UNIT
+$unit
+UNIT
+esac
+
 while read -r key number _; do
   case $key in Uid:) echo "process-uid $number" ;; Gid:) echo "process-gid $number"; break ;; esac
 done 2>/dev/null <"/proc/$pid/status" || :

@@ -57,6 +57,27 @@ describe('hosts that somebody has changed under running members', { timeout: 300
     expect(await onAll(`etcdctl get ${key} --consistency=s --print-value-only`)).toEqual(hosts.map(() => 'kept\n'))
   })
 
+  test.each(['[Service]\\nEnvironmentFile=/etc/default/site', '[Unit]\\nRequires=vpn.service'])(
+    'a drop-in requires what the host lacks: %s',
+    async (text) => {
+      const folder = '/etc/systemd/system/etcd.service.d'
+      await hostOutput('node3', `mkdir ${folder}; printf '${text}\\n' >${folder}/site.conf; systemctl daemon-reload`)
+      expect((await site.run('status')).code).toBe(4)
+      const refused = await site.run(['restart', '--on', 'node3'])
+      await hostOutput('node3', `rm -r ${folder}; systemctl daemon-reload`)
+      expectOutcome(refused, 3, [coded('next-start-fails', text.replace(/.*=/, ''))])
+    },
+  )
+
+  test('a stopped member without its account gets it from the advised command', async () => {
+    await hostOutput('node3', 'systemctl stop etcd; userdel etcd')
+    const refused = await site.run('start')
+    expect(refused.code, eventText(refused)).toBe(3)
+    for (const run of [refused, await site.run('status')])
+      expect(repairsIn(run, { repair: /^up --on node3 / })).toHaveLength(1)
+    await expectDone(site.run(['up', '--on', 'node3']))
+  })
+
   test('no consent lets a member stop whose data is hidden', async () => {
     await hostOutput('node3', 'cp -a /var/lib/etcd /var/ssd; mount --bind /var/ssd /var/lib/etcd')
     expectOutcome(await site.run(['stop', '--allow-downtime', '--yes']), 3, [coded('data-replaced')])
