@@ -73,8 +73,7 @@ describe('hosts that somebody has changed under running members', { timeout: 300
     await hostOutput('node3', 'systemctl stop etcd; userdel etcd')
     const refused = await site.run('start')
     expect(refused.code, eventText(refused)).toBe(3)
-    for (const run of [refused, await site.run('status')])
-      expect(repairsIn(run, { repair: /^up --on node3 / })).toHaveLength(1)
+    for (const run of [refused, await site.run('status')]) expect(run.stdout).toContain('etcd-deploy up --on node3')
     await expectDone(site.run(['up', '--on', 'node3']))
   })
 
