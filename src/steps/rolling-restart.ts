@@ -36,7 +36,7 @@ export const rollingRestart: EtcdStep = {
     reasonFor: (member, hostState, ...rest) =>
       restartIfOutdated.reasonFor(member, hostState, ...rest) ??
       (renumberingText(renumberings(hostState)) || undefined),
-    alter: (change, _, { cluster }, observed) => withRenumberedFiles(change, cluster, observed),
+    renumbersFiles: true,
   }),
   inputs: { settings: 'restarted' },
 }
@@ -69,6 +69,8 @@ export interface RestartRule {
   ): string | undefined
   /** Whether others cannot reach this member until it has restarted. */
   isUrgent?(member: DesiredMember, desired: DesiredState, observed: ObservedState): boolean
+  /** The restart gives a member's files the new IDs of its account. Otherwise such a member is not restarted. */
+  renumbersFiles?: true
   /** Adapts the restart of a member, for example so that its script also installs new binaries. */
   alter?(change: EtcdChange, member: DesiredMember, desired: DesiredState, observed: ObservedState): EtcdChange
 }
@@ -102,7 +104,8 @@ export function restartStep(restart: RestartRule): EtcdStep {
         .map(({ member, hostState, why }) => {
           const replaced = differing(hostState, restart.replaces(member, hostState))
           const change = restartChange(desired, observed, member, hostState, { why, replaced })
-          return restart.alter?.(change, member, desired, observed) ?? change
+          const altered = restart.alter?.(change, member, desired, observed) ?? change
+          return restart.renumbersFiles ? withRenumberedFiles(altered, desired.cluster, observed) : altered
         }),
   }
 }

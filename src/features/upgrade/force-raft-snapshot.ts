@@ -52,6 +52,7 @@ export function withRunningSettings(desired: DesiredState, observed: ObservedSta
 export function restartWithFrequentSnapshots(minIndex: bigint): EtcdStep {
   return restartStep({
     name: 'snapshots of the log',
+    renumbersFiles: true,
     replaces: (member, hostState) => [envWithFrequentSnapshots(member, hostState)],
     reasonFor: (_, hostState) =>
       hostState.process === undefined ||

@@ -8,7 +8,6 @@ import type { Cluster, NodeName } from '#inventory/model.ts'
 import { isHealthy, memberHost, voters } from '#observe/members.ts'
 import { reached, reachedHosts, withFiles, withHost, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { predictedBinaryFiles } from '#steps/binaries.ts'
-import { withRenumberedFiles } from '#steps/renumber-files.ts'
 import { restartStep, restartIfOutdated, type RestartRule } from '#steps/rolling-restart.ts'
 import { releaseOf } from './upgrade-path.ts'
 
@@ -59,8 +58,8 @@ function upgradeStep(name: string, reasonFor: RestartRule['reasonFor']): EtcdSte
     replaces: restartIfOutdated.replaces,
     reasonFor,
     // `up`, which usually renumbers the files, is refused during an upgrade.
-    alter: (change, member, desired, observed) =>
-      withRenumberedFiles(toNewRelease(change, member, desired, observed), desired.cluster, observed),
+    renumbersFiles: true,
+    alter: toNewRelease,
   })
 }
 
