@@ -2,8 +2,9 @@ import type { Headline } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
+import { lacksAccount } from '#observe/lacks-account.ts'
 import { hasLostData } from '#observe/member-state.ts'
-import { reachedHosts, type ObservedState, type ReachedHost } from '#observe/state.ts'
+import { reachedHosts, type ObservedState } from '#observe/state.ts'
 import { missingDataError } from './data/missing.ts'
 
 /** `restart` and `start` write no files, so they cannot start members whose unit or account is missing. */
@@ -42,12 +43,6 @@ export function missingUnits(
       'remove the mask and start the member',
     ),
   ]
-}
-
-/** Whether the account of an installed member that does not run was deleted. */
-export function lacksAccount(hostState: ReachedHost | undefined): boolean {
-  if (hostState?.formed === undefined || !hostState.unit.loaded || hostState.process !== undefined) return false
-  return !hostState.accounts.user || !hostState.accounts.group
 }
 
 function problemOn(hosts: readonly NodeName[], headline: Headline, aim: string): Problem[] {
