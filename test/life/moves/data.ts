@@ -160,6 +160,8 @@ async function loseQuorum({ world, model, member, step }: Turn): Promise<{ lost:
     .slice(0, 2)
   const loseData = 'systemctl kill -s KILL etcd; systemctl stop etcd; rm -r /var/lib/etcd/member; sync -f /var/lib/etcd'
   await Promise.all(lost.map((host) => hostOutput(host, loseData)))
+  // That stop has taken the dependent units down, and was no command of ours.
+  for (const host of lost) world.clientUnits.delete(host)
   await untilLeaderless(member)
   return { lost, revision }
 }
