@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import type { Run } from '../../instruments/run-cli.ts'
 import { hostOutput, type NodeName } from '../../lab/lab.ts'
+import { untilLeaderless } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd, expectRefused } from '../support/restores.ts'
 import { expectDone, problemsOf } from '../support/run-events.ts'
@@ -72,5 +73,6 @@ test('a mount that returns at the next boot is refused, and one at the data dire
 test('recover refuses before it stops the survivor', long, async () => {
   await hostOutput('node1', `mount --bind ${member}/wal ${member}/wal`)
   await loseHosts(lost)
+  await untilLeaderless('node1')
   expect(refusedHosts(await expectRefused(['node1'], () => site.run(recover), 3))).toEqual(['node1'])
 })
