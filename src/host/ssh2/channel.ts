@@ -104,17 +104,13 @@ function ending(channel: ClientChannel, client: Ssh2Client, refusal: () => Error
   return promise
 }
 
-async function drained(socket: Duplex): Promise<void> {
+/** Waits until the socket takes more data, or has failed. It never rejects: `ended` reports a lost connection. */
+export async function drained(socket: Duplex): Promise<void> {
   if (!socket.writableNeedDrain) return
   const stopListening = new AbortController()
-  try {
-    await Promise.race([
-      once(socket, 'drain', { signal: stopListening.signal }),
-      once(socket, 'close', { signal: stopListening.signal }),
-    ])
-  } finally {
-    stopListening.abort()
-  }
+  const { signal } = stopListening
+  await Promise.race([once(socket, 'drain', { signal }), once(socket, 'close', { signal })]).catch(() => {})
+  stopListening.abort()
 }
 
 /** After a lost connection, its channels often end a moment before the connection itself. */
