@@ -1,10 +1,13 @@
 # Lets etcd's own tool check all pages of a database, and prints its status. Exits with 65 if the tool rejects the file. etcd takes the same
 # lock, so no member can change the file meanwhile. Arguments: the database, etcdctl, etcdutl.
 
+. ../../../observe/disk/read-ahead.sh
+
 tool=$2; [ ! -x "$3" ] || tool=$3
 [ -x "$tool" ] || { echo "$tool is missing" >&2; exit 1; }
 exec 4<"$1"
 flock -s -w 10 4 || { echo "a process still uses $1" >&2; exit 1; }
+read_ahead "$1"
 code=0
 # The progress goes to descriptor 5, so that it is not captured with the answer.
 exec 5>&1
