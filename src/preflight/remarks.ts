@@ -44,8 +44,17 @@ export function memberRemarks(cluster: Cluster, observed: ObservedState, after =
       { message: 'more than half of the database is free space, left by deleted keys' },
       `to return it to the disk: ${suggest`space --reclaim`}`,
     ),
+    ...hosts.flatMap(([host, hostState]) => stoppedWithMember(host, hostState)),
     ...v2Warnings(observed),
   ]
+}
+
+/** Beside a running member, these units are drift instead. */
+function stoppedWithMember(host: NodeName, hostState: ReachedHost): Problem[] {
+  const { stopped = [] } = hostState.dependents ?? {}
+  if (stopped.length === 0 || hostState.process !== undefined) return []
+  const message = `dependent units were stopped together with the member: ${stopped.join(', ')}`
+  return remark([host], { message }, 'the command that starts the member also starts these units')
 }
 
 /** etcd keeps the space of deleted keys until a defragmentation, during which the member does not answer. */

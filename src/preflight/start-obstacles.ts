@@ -2,6 +2,7 @@ import { plainPath } from '#base/plain-word.ts'
 import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { envValues } from '#etcd/settings/env-file.ts'
+import { isInvalidValue } from '#etcd/settings/foreign-setting.ts'
 import type { HostCluster, NodeName } from '#inventory/model.ts'
 import { isWithin } from '#inventory/paths/host-path.ts'
 import { mountOf, restrictionOf } from '#observe/disk/mount-options.ts'
@@ -50,6 +51,9 @@ export function startObstacles(cluster: HostCluster, name: NodeName, hostState: 
     ...(accounts.group ? [] : [drift(layout.unit, `the group ${service.group} does not exist`)]),
     ...(changedIds.length === 0 ? [] : [drift(paths.config, renumberingText(changedIds))]),
     ...neededFiles(cluster, hostState).flatMap((path) => (files.has(path) ? [] : drift(path, `${path} is missing`))),
+    ...invalidSettings(cluster, hostState).map((variable) =>
+      drift(layout.env, `${layout.env} has an invalid value for ${variable}`),
+    ),
     ...nextStart.lacking.map(plainPath).map((lacking) => ({
       path: `${layout.unit}.d`,
       cause: `a drop-in requires ${lacking}, which is missing`,
@@ -70,6 +74,13 @@ function neededFiles(cluster: HostCluster, { files }: ReachedHost): string[] {
   const probed = new Set<string>(Object.values(layoutOf(cluster)))
   const named = [env, etcd].filter((path) => unitText.includes(`=${path}\n`))
   return [unit, ...named, ...new Set(keys.filter((path) => probed.has(path)))]
+}
+
+/** The variables that were edited since the start, and that etcd could not read. */
+function invalidSettings(cluster: HostCluster, { files, process }: ReachedHost): string[] {
+  return Object.entries(envValues(files.get(layoutOf(cluster).env)?.text ?? ''))
+    .filter(([name, value]) => value !== process?.environment[name] && isInvalidValue(name, value, cluster.version))
+    .map(([name]) => name)
 }
 
 function ownFolders({ paths }: HostCluster): string[] {

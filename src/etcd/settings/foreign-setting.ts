@@ -1,5 +1,6 @@
-import { flags, type Flag } from '../releases/flags.ts'
+import { flags, hasFlag, type Flag } from '../releases/flags.ts'
 import { envName } from './env-line.ts'
+import { readValue } from './setting-values.ts'
 
 /** The verdict on a setting of etcd that is found on a host and does not come from the inventory. */
 export type ForeignSetting =
@@ -30,6 +31,15 @@ export function neverWritten(name: string, value: string): string | undefined {
   const flag = name.startsWith('ETCD_') ? flagsByVariable.get(name) : name
   const { refused } = (flags as Readonly<Record<string, Flag>>)[flag ?? ''] ?? {}
   return judged.kind === 'dangerous' && (refused !== undefined || flag === 'config-file') ? judged.why : undefined
+}
+
+/** Whether etcd could fail at the value of this variable. It reads only its own form: `100`, but not `100ms`. */
+export function isInvalidValue(variable: string, value: string, version: string): boolean {
+  const judged = judgeForeignSetting(variable, value)
+  const flag = judged.kind === 'setting' ? (flags as Readonly<Record<string, Flag>>)[judged.flag] : undefined
+  if (flag === undefined || !hasFlag(flag, version)) return false
+  const read = readValue(flag, value, version)
+  return !('value' in read) || read.value !== value
 }
 
 const flagsByVariable = new Map(Object.keys(flags).map((flag) => [envName(flag), flag]))

@@ -7,7 +7,8 @@ if [ ! -e "$1/.$2.reloaded" ]; then
   [ -z "$4" ] || command -v "$4" >/dev/null || echo 'lacks program'
   [ -z "$5" ] || [ "$(systemctl show -p LoadState -- "$5" 2>/dev/null)" != LoadState=not-found ] || echo 'lacks unit'
 fi
-cd -- "$1" 2>/dev/null || exit 0
+[ -e "$1" ] || exit 0
+cd -- "$1"
 for name in ca.crt "$2.crt" "$2.key"; do
   [ -f "$name" ] || continue
   sum=$(sha256sum <"$name")

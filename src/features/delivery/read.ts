@@ -104,7 +104,7 @@ function observedIn(
   return new DeployError({
     host,
     message: `could not read the files in ${directory}`,
-    next: 'check that the SSH user is root or may use sudo',
+    next: 'check that this is a directory, and that the SSH user is root or may use sudo',
   })
 }
 

@@ -1,3 +1,4 @@
+import { DeployError } from '#base/errors.ts'
 import { shellFile } from '#base/shell-file.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import type { EtcdChange } from '#desired/state.ts'
@@ -37,7 +38,14 @@ export function phaseIn(stdout: string | undefined): Phase {
 
 export function phaseOf(observed: ObservedState, name: NodeName): Phase {
   const hostState = reached(observed, name)
-  return phaseIn(hostState && answerOf(hostState, 'mark')?.stdout)
+  const answer = hostState && answerOf(hostState, 'mark')
+  if (answer === undefined || answer.code === 0) return phaseIn(answer?.stdout)
+  throw new DeployError({
+    host: name,
+    message: 'could not read whether the command has run on this host',
+    tried: 'read the file "rolling" in the directory of the service under /var/lib/etcd-deploy',
+    next: 'repair that file, or delete it to run the command on this host again',
+  })
 }
 
 /** Whether the host's turn has begun and is not finished. */

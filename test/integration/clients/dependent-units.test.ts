@@ -119,6 +119,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
     const args = ['exec', '--rolling', '--on', 'node2', '--', 'true']
     await site.run(args, { killAfter: '"change-end".*"stop the member"' })
     await expect.poll(() => hostOutput('node2', 'ls /run/etcd-deploy/etcd')).not.toMatch(/holder/)
+    expect((await site.run('status')).stdout).toContain('app-bound.service')
     await hostOutput('node2', 'systemctl start etcd; systemctl is-active etcd')
     expect(await runningBound()).toEqual([])
     await expectDone(site.run(args))

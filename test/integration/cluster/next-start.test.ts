@@ -69,6 +69,15 @@ describe('hosts that somebody has changed under running members', { timeout: 300
     },
   )
 
+  test('an invalid setting from an edit by hand stops no member, and up repairs it', async () => {
+    await hostOutput('node3', 'echo ETCD_MAX_TXN_OPS=many >>/etc/etcd/etcd.env')
+    const before = await members()
+    expectOutcome(await site.run(['restart', '--on', 'node3']), 3, [coded('next-start-fails', 'ETCD_MAX_TXN_OPS')])
+    await expectDone(site.run('up'))
+    expect(await members()).toEqual(before)
+    await expectDone(site.run('status'))
+  })
+
   test('a stopped member without its account gets it from the advised command', async () => {
     await hostOutput('node3', 'systemctl stop etcd; userdel etcd')
     const refused = await site.run('start')

@@ -47,6 +47,11 @@ function refusal(hostState: ReachedHost, change: Partial<Stop> = {}) {
   return guard(three, { host: 'node1', what: 'restart', why: 'a test', takesDown: 'node1', ...change }, observed)
 }
 
+function withSetting(line: string): ReachedHost {
+  const hostState = node1([])
+  return { ...hostState, files: new Map(hostState.files).set(layout.env, file(`${line}\n`)) }
+}
+
 const noexec = { mounts: ['/', '/opt'], restricted: new Map([['/opt', 'noexec' as const]]) }
 
 describe('a stop', () => {
@@ -55,12 +60,19 @@ describe('a stop', () => {
     expect(nextStartWarnings(three, 'node1', node1([]))).toEqual([])
   })
 
+  test.each(['ETCD_SNAPSHOT_COUNT=5000', 'ETCD_LOG_LEVEL=debug', 'ETCD_LOG_LEVEL=', 'ETCD_UNKNOWN=1'])(
+    'passes after the harmless edit %s',
+    (line) => expect(refusal(withSetting(line))).toBeUndefined(),
+  )
+
   test.each<[string, ReachedHost, string]>([
     ['a closed parent', node1(['denied enter /opt']), 'exec --sudo --on node1 -- chmod a+x /opt'],
     ['noexec', node1([`denied run ${layout.etcd}`], noexec), '-- mount -o remount,exec /opt'],
     ['a closed key', node1([`denied read ${layout.serverKey}`]), 'etcd-deploy up'],
     ['a missing key', node1([], {}, layout.serverKey), 'etcd-deploy up'],
     ['a missing unit', node1([], {}, layout.unit), 'etcd-deploy up'],
+    ['an invalid setting', withSetting('ETCD_SNAPSHOT_COUNT=many'), 'etcd-deploy up'],
+    ['a unit that only the inventory knows', withSetting('ETCD_QUOTA_BACKEND_BYTES=8GiB'), 'etcd-deploy up'],
     ['a new ID', node1(['gid 2400', 'denied enter /etc/etcd']), 'etcd-deploy up'],
     ['a failed try', node1(['untried setpriv: not permitted']), 'setpriv --reuid etcd'],
     ['a path that the host has made up', node1(['denied enter /root']), `chmod a+rx ${layout.etcd}`],
