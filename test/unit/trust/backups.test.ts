@@ -25,7 +25,7 @@ const escape = '\u001b]0;title\u0007'
 const huge = '9'.repeat(10_000)
 
 function listed(lines: string, path = `ab/${name}`, head = 'free=1\ndatabase=1\nreserve=1\n') {
-  const output = `${head}\ninfo=/var/backups/etcd/${path}.info\nrevision=7\nsize=20512\nhash=1\n${lines}\n`
+  const output = `${head}\n==> /var/backups/etcd/${path}.info <==\nrevision=7\nsize=20512\nhash=1\n${lines}\n`
   return parseBackups(of, 'node1', output, Date.parse('2026-02-01'))
 }
 
@@ -116,7 +116,7 @@ describe('the list of backups on a host', () => {
   })
 
   test('takes linear time for a flood', () => {
-    for (const flood of ['\r', '/', '=', '\ninfo=']) expect(listed(flood.repeat(300_000)).backups).toHaveLength(1)
+    for (const flood of ['\r', '/', '=', '\n==> ']) expect(listed(flood.repeat(300_000)).backups).toHaveLength(1)
   })
 
   test('returns only narrow values for any output', async () => {
@@ -149,7 +149,7 @@ describe('a directory of copies', () => {
     ['an escape sequence in a name', `${name}${escape}`, ''],
     ['a long name', `${name}${'x'.repeat(200)}`, ''],
     ['an oversized cluster ID', name, `cluster_id=${'a'.repeat(5000)}`],
-    ['a second description', name, `info=/a/${marker}.info`],
+    ['a second description', name, `==> /a/${marker}.info <==`],
     ['a command as the time', name, `time=${marker}`],
     ['an oversized description', name, `suspect=${huge.repeat(10)}`],
   ])('keeps a backup with %s, but not that value', async (_, given, line) => {

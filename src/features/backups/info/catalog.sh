@@ -3,17 +3,37 @@
 # shellcheck disable=SC2034,SC2154 # The settings file and the scripts that source this set and use variables
 . ../../../host/shell/sync-files.sh
 read_info() { # backup without its ending
+  described=$1.info; set --
+  [ ! -e "$described" ] || while IFS= read -r field; do set -- "$@" "$field"; done <"$described"
+  set_info "$@"
+}
+# The shell reads a file byte by byte, which is too slow for all backups. So this prints an entry for each of them: one word with its name and
+# the lines of its description, joined by `|`. Characters that the shell would split or expand become `_`.
+entries() { # directory of one cluster; on stdin, the names of backups
+  info_files=$(sed 's/$/.info/')
+  # shellcheck disable=SC2086 # One name a word
+  [ -z "$info_files" ] || (cd "$1" && tail -v -n +1 -- $info_files) |
+    sed 's/[][|*?\\[:space:]]/_/g; s/^==>_\([^/]*\)\.info_<==$/ \1/' | tr '\n' '|'
+}
+read_entry() { # an entry. Also sets `i_name`
+  usual_ifs=$IFS IFS='|'
+  # shellcheck disable=SC2086 # One line a word
+  set -- $1
+  IFS=$usual_ifs i_name=$1
+  set_info "$@"
+}
+set_info() { # lines of a description
   i_time='' i_revision=0 i_keys='' i_hash='' i_compacted='' i_release='' i_cluster='' i_suspect='' i_failed='' i_tested='' i_copied='' i_kept=''
   i_v2='' i_all_keys='' i_interim='' i_default=''
-  [ -e "$1.info" ] || return 0
-  while IFS='=' read -r field value; do
+  for field; do
     case $field in
-    time) i_time=$value ;; revision) i_revision=$value ;; keys) i_keys=$value ;; hash) i_hash=$value ;; compacted) i_compacted=$value ;;
-    release) i_release=$value ;; cluster) i_cluster=$value ;; suspect) i_suspect=$value ;; failed) i_failed=$value ;;
-    tested) i_tested=$value ;; copied) i_copied=$value ;; kept_until) i_kept=$value ;; v2) i_v2=$value ;;
-    all_keys) i_all_keys=$value ;; interim) i_interim=$value ;; default) i_default=$value ;;
+    time=*) i_time=${field#*=} ;; revision=*) i_revision=${field#*=} ;; keys=*) i_keys=${field#*=} ;; hash=*) i_hash=${field#*=} ;;
+    compacted=*) i_compacted=${field#*=} ;; release=*) i_release=${field#*=} ;; cluster=*) i_cluster=${field#*=} ;;
+    suspect=*) i_suspect=${field#*=} ;; failed=*) i_failed=${field#*=} ;; tested=*) i_tested=${field#*=} ;; copied=*) i_copied=${field#*=} ;;
+    kept_until=*) i_kept=${field#*=} ;; v2=*) i_v2=${field#*=} ;; all_keys=*) i_all_keys=${field#*=} ;; interim=*) i_interim=${field#*=} ;;
+    default=*) i_default=${field#*=} ;;
     esac
-  done <"$1.info"
+  done
   # Without a hash, the test of an earlier release may have compared no keys.
   [ "$i_all_keys$i_hash" ] || i_tested=''
 }
@@ -44,16 +64,16 @@ by_date() { # directory of one cluster. Prints the names of this host's backups,
 }
 # The revision shows which data is newer, also if a clock was wrong.
 good_by_revision() { # directory of one cluster
-  for listed in $(by_date "$1"); do
-    read_info "$1/$listed"
-    if ! is_good; then continue; elif is_future "$listed"; then echo "$i_revision 0 $listed"; else echo "$i_revision 1 $listed"; fi
+  for listed in $(by_date "$1" | entries "$1"); do
+    read_entry "$listed"
+    if ! is_good; then continue; elif is_future "$i_name"; then echo "$i_revision 0 $i_name"; else echo "$i_revision 1 $i_name"; fi
   done | sort -k1,1nr -k2,3r | cut -d ' ' -f 3
 }
 newest_good() { good_by_revision "$1" | sed -n 1p; }
 last_tested() { # directory of one cluster
-  for listed in $(by_date "$1"); do
-    read_info "$1/$listed"
-    if is_good && [ "$i_tested" ] && ! is_future "$i_tested"; then echo "$i_tested $listed"; fi
+  for listed in $(by_date "$1" | entries "$1"); do
+    case $listed in *'|tested='*) read_entry "$listed" ;; *) continue ;; esac
+    if is_good && [ "$i_tested" ] && ! is_future "$i_tested"; then echo "$i_tested $i_name"; fi
   done | sort | sed -n '$s/.* //p'
 }
 

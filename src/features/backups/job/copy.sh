@@ -3,7 +3,7 @@
 # shellcheck disable=SC2030,SC2031,SC2034,SC2154 # The settings file and catalog.sh set and use variables, and each copy has its own
 # Also copies those that an earlier run could not copy. A suspect backup is not copied, because its copy would have no mark.
 copy_all() { # directory of one cluster
-  uncopied=$(for each in $(good_by_revision "$1"); do read_info "$1/$each"; [ "$i_copied" ] || echo "$each"; done)
+  uncopied=$(for entry in $(good_by_revision "$1" | entries "$1"); do read_entry "$entry"; [ "$i_copied" ] || echo "$i_name"; done)
   # The newest comes first, because the first failure ends the run.
   for each in $uncopied; do
     copying=$1/$each

@@ -12,8 +12,8 @@ metrics_text() {
   metric=etcd_deploy_host_backup_timestamp_seconds
   echo "# HELP $metric The time of the newest saved backup on this host, of the newest copied one, and of the last restore test; 0 for never."
   echo "# TYPE $metric gauge"
-  times=$(for each in ${1:+$(by_date "$1")}; do
-    read_info "$1/$each"
+  times=$(for entry in ${1:+$(by_date "$1" | entries "$1")}; do
+    read_entry "$entry"
     is_good || continue
     is_future "$i_time" || printf '%s\n' "saved $i_time" "${i_copied:+copied $i_time}"
     is_future "$i_tested" || echo "tested $i_tested"

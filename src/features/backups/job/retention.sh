@@ -6,12 +6,13 @@ remove() { remove_following "$1"; rm -f -- "$1.db" "$1.info"; echo "removed ${1#
 
 # Keeps the last ones, and the newest of each day and week. Suspect and interim backups and those with a future date take the place of no other.
 remove_old() { # directory of one cluster
-  mark_drop "$1"
-  newest=$(newest_good "$1") tested=$(last_tested "$1") era='' settled=0
-  for each in $(by_date "$1"); do
+  good=$(good_by_revision "$1")
+  mark_drop "$1" "$good"
+  newest=$(echo "$good" | sed -n 1p) tested=$(last_tested "$1") era='' settled=0
+  for entry in $(by_date "$1" | entries "$1"); do
+    read_entry "$entry"; each=$i_name
     this_era=past; ! is_future "$each" || this_era=future
     [ "$this_era" = "$era" ] || era=$this_era place=0 count=0 days=0 weeks=0 day='' week=''
-    read_info "$1/$each"
     place=$((place + 1)) keep=''
     if is_good && ! is_interim; then count_good; elif [ "$place" -le "$keep_last" ]; then keep=yes; fi
     # The last tested one is known to work, and only its description records the test.
@@ -30,17 +31,18 @@ count_good() {
   [ "${each%%T*}" != "$day" ] || return 0
   day=${each%%T*} days=$((days + 1))
   [ "$days" -gt "$keep_daily" ] || keep=yes
+  [ "$weeks" -lt "$keep_weekly" ] || return 0
   this_week=$(date -u -d "$day" +%G-%V)
   [ "$this_week" != "$week" ] || return 0
-  week=$this_week weeks=$((weeks + 1))
-  [ "$weeks" -gt "$keep_weekly" ] || keep=yes
+  week=$this_week weeks=$((weeks + 1)) keep=yes
 }
 
 # Holds the last backup before a large drop of keys, which may have been a mistake. A drop can take several runs. See also key-drop.ts.
-mark_drop() { # directory of one cluster
-  left='' since=0
-  for each in $(good_by_revision "$1"); do
-    read_info "$1/$each"
+mark_drop() { # directory of one cluster, its good backups by revision
+  [ "$2" ] || return 0
+  left='' since=0 hold_start=$(date -u -d "$hold_days days ago" +%Y%m%d%H%M%S)
+  for entry in $(echo "$2" | entries "$1"); do
+    read_entry "$entry"; each=$i_name
     [ "$i_keys" ] || continue
     [ "$left" ] || { left=$i_keys; continue; }
     stamp_of "$each"
@@ -51,7 +53,7 @@ mark_drop() { # directory of one cluster
       echo "the number of keys has dropped from $i_keys to $left, so $each.db stays for $hold_days days"
       return 0
     fi
-    since=$(date -u -d "$hold_days days ago" +%Y%m%d%H%M%S)
+    since=$hold_start
   done
 }
 
@@ -64,8 +66,8 @@ expendable() { # `spare-tested` leaves out the last tested one
     newest=$(newest_good "$of_cluster") tested=$(last_tested "$of_cluster") held='' owner=''
     # Another cluster may use the same directory, and earlier releases did not record the name.
     if [ "$of_cluster" = "$folder" ] || grep -qsxF "cluster=$cluster" "$of_cluster"/*.info; then owner=$cluster; fi
-    for each in $(by_date "$of_cluster"); do
-      read_info "$of_cluster/$each"
+    for entry in $(by_date "$of_cluster" | entries "$of_cluster"); do
+      read_entry "$entry"; each=$i_name
       rank=1
       if ! is_good || is_interim; then rank=0
       elif [ "$i_kept" ] && is_future "$i_kept"; then rank=2; [ "$held" ] || { held=yes; continue; }
@@ -105,7 +107,9 @@ make_room() { # directory of one cluster, size of the database in KiB
   reserve=$(reserve_in "$directory" "$2") available=$(free_in "$directory")
   needed=$((reserve + $2)) possible=$available
   [ "$available" -lt "$needed" ] || return 0
-  for each in $(expendable ''); do possible=$((possible + $(stat -c %s "$each.db") / 1024)); done
+  spare=$(expendable '' | sed 's/$/.db/')
+  # shellcheck disable=SC2086 # One path a word
+  for bytes in ${spare:+$(stat -c %s -- $spare)}; do possible=$((possible + bytes / 1024)); done
   possible=$((possible + $(journal_kib "$1")))
   replaced=$(newest_good "$1") borrowed=0 why=''
   if shares_disk "$directory"; then

@@ -52,9 +52,9 @@ remove_following() ( # backup without its ending
   [ -d "$of_cluster/journal" ] || return 0
   gone=$i_revision next='' bases='' reach=-1 was_good=''
   ! is_good || was_good=yes
-  for other in $(good_by_revision "$of_cluster"); do
-    [ "$other" != "${1##*/}" ] || continue
-    read_info "$of_cluster/$other"
+  for other in $(good_by_revision "$of_cluster" | entries "$of_cluster"); do
+    read_entry "$other"
+    [ "$i_name" != "${1##*/}" ] || continue
     bases="$bases $i_revision"
     [ "$i_revision" -lt "$gone" ] || next=$i_revision
   done

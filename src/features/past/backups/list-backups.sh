@@ -30,9 +30,19 @@ for unit in backup backup-test; do
 done
 
 . ../../backups/info/need-readable.sh
-for info in "$directory"/*/*.info; do
-  [ -e "${info%.info}.db" ] || continue
-  printf '\ninfo=%s\n' "$info"
-  # The job may have removed it meanwhile.
-  cat "$info" || [ ! -e "$info" ]
+# One process prints all descriptions of a cluster ID, each below its path.
+describe_all() ( # directory of one cluster
+  paths=$(for info in "$1"/*.info; do [ ! -e "${info%.info}.db" ] || printf '%s\n' "$info"; done)
+  IFS='
+'
+  set -f
+  # shellcheck disable=SC2086 # One path a line
+  [ -z "$paths" ] || tail -v -n +1 -- $paths
+)
+for folder in "$directory"/*/; do
+  if all=$(describe_all "${folder%/}" 2>/dev/null); then printf '\n%s\n' "$all"; continue; fi
+  # The job may only have removed one of them meanwhile.
+  for info in "$folder"*.info; do
+    [ ! -e "${info%.info}.db" ] || { echo; tail -v -n +1 -- "$info"; } || [ ! -e "$info" ]
+  done
 done

@@ -6,14 +6,15 @@ import { plainName } from './backup-name.ts'
 
 /** Parses the output of list-backups.sh. A host is not trusted, so each value must match its pattern below. */
 export function parseBackups(cluster: Cluster, host: string, output: string, nowMs: number): ListedHost {
-  // The output begins with facts about the host. Each line `info=PATH` then begins the description of one backup.
-  const [head = '', ...descriptions] = `\n${output}`.split(/\n(?=info=)/)
+  // The output begins with facts about the host. Each line `==> PATH <==` then begins the description of one backup.
+  // `tail` may put the path in quotes.
+  const [head = '', ...descriptions] = `\n${output}`.split(/\n(?===> )/)
   const hostFacts = new FieldLines(head)
   const backups: BackupJson[] = []
   const ignored: string[] = []
   for (const description of descriptions) {
     const [, clusterId = '', name = ''] =
-      /^info=.*\/([^/\n]+)\/([^/\n]+)\.info(?:\n|$)/.exec(description.slice(0, 5000)) ?? []
+      /^==> .*\/([^/\n]+)\/([^/\n]+)\.info['"]? <==(?:\n|$)/.exec(description.slice(0, 5000)) ?? []
     const backup = backupOf(cluster, { host, clusterId, name, description }, nowMs)
     if (backup === undefined) ignored.push(`${clusterId}/${name}.db`)
     else backups.push(backup)

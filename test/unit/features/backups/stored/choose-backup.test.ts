@@ -42,7 +42,7 @@ test.each([
 ])('reads a description of an earlier release, whose test counts only with a hash: "%s"', (hash, tested) => {
   const of = cluster({ backup: { every: '6h' } })
   const output = `free=1000\ndatabase=20\nreserve=65536\n
-info=/var/backups/etcd/ab12/2020-01-10T06-00-00Z-node1.info
+==> /var/backups/etcd/ab12/2020-01-10T06-00-00Z-node1.info <==
 time=2020-01-10T06-00-00Z
 host=node1
 from=${clientUrls(of, of.nodes[1]!)[0]}
