@@ -3,7 +3,7 @@ import { accesses } from '#inventory/auth-names.ts'
 import { rangeArguments } from './permissions.ts'
 
 /** A change that has no password. Passwords never appear in arguments. */
-export type PlainChange = Exclude<AuthChange, { method: 'UserAdd' }>
+export type PlainChange = Exclude<AuthChange, { password: unknown }>
 
 /** Returns the arguments with which etcdctl makes this request. */
 export function etcdctlArguments(change: PlainChange): string[] {
