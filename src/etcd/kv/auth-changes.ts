@@ -6,6 +6,7 @@ export type AuthChange =
   | { method: 'RoleAdd' | 'RoleDelete' | 'UserDelete'; name: string }
   /** etcd 3.3 has no users without a password: it would accept the empty one. */
   | { method: 'UserAdd'; name: string; password: Secret }
+  | { method: 'UserChangePassword'; name: string; password: Secret }
   | { method: 'UserGrantRole' | 'UserRevokeRole'; name: string; role: string }
   | { method: 'RoleGrantPermission' | 'RoleRevokePermission'; name: string; type: number; key: Buffer; end: Buffer }
 
@@ -16,6 +17,8 @@ export function authRequest(change: AuthChange): Field[] {
     case 'UserAdd':
       // etcd 3.4.0 to 3.4.3 drop a password that comes without options.
       return [name, [2, Buffer.from(change.password.reveal())], [3, []]]
+    case 'UserChangePassword':
+      return [name, [2, Buffer.from(change.password.reveal())]]
     case 'UserGrantRole':
     case 'UserRevokeRole':
       return [name, [2, Buffer.from(change.role)]]
