@@ -55,6 +55,10 @@ describe.runIf(canGetApiserver)('the example that keeps a Secret renewed', { tim
     const args = ['certs', 'export', 'apisix', '--format', 'secret', '-i', site.file]
     const exported = await runEtcdDeploy(args, { timeoutMs: 60_000, env: site.env })
     await kubectl('delete secret etcd-client-apisix')
+    // The command of docs/certificates.md.
+    await kubectl('apply --server-side -f -', exported.stdout)
+    await expectWorkingSecret()
+    await kubectl('delete secret etcd-client-apisix')
     await kubectl('apply -f -', exported.stdout)
     const [before, restarted] = [await readSecret(), await restartedAt()]
     expect(before.annotations).toBeDefined()
