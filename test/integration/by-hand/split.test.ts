@@ -3,7 +3,7 @@ import { join } from 'node:path'
 
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
-import { hostOutput } from '../../lab/lab.ts'
+import { hostOutput, type NodeName } from '../../lab/lab.ts'
 import { long, three } from '../recovery/lost-quorum.ts'
 import { ownEtcdctl } from '../support/lost-hosts.ts'
 import { newCluster } from '../support/new-cluster.ts'
@@ -52,11 +52,23 @@ test('recover keeps the data of the restored member instead', long, async () => 
 })
 
 test('recover gives all hosts the data of a member that was started with --force-new-cluster', long, async () => {
-  await hostOutput(
-    'node3',
-    `set -e; echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/etcd/etcd.env; systemctl restart etcd; sed -i '$d' /etc/etcd/etcd.env`,
-  )
+  await forceNewCluster('node3')
   await expectRepair(site, /^recover --from node3/, ['node3'])
+})
+
+test('the steps of the manual keep the data of a forced member without stopping it', long, async () => {
+  const others = ['node1', 'node2'] as const
+  await forceNewCluster('node3')
+  await hostOutput('node3', `${ownEtcdctl} put forced yes`)
+  const processId = await hostOutput('node3', 'pidof etcd')
+  for (const host of others) {
+    await expect.poll(() => hostOutput(host, 'pidof etcd || :'), { timeout: 60_000, interval: 500 }).toBe('')
+    await hostOutput(host, 'mv /var/lib/etcd/member /var/lib/etcd/member.old')
+  }
+  for (const host of others) await expectDone(site.run(['member add', host]))
+  expect(await hostOutput('node1', `${ownEtcdctl} get forced --print-value-only`)).toBe('yes\n')
+  expect(await hostOutput('node3', 'pidof etcd')).toBe(processId)
+  await expectDone(site.run('status'))
 })
 
 test('status recommends to replace a member that was restored as root and never started', long, async () => {
@@ -75,3 +87,10 @@ test('recover can keep the data of such a member instead', long, async () => {
   expect(await hostOutput('node1', 'etcdctl get state --print-value-only')).toBe('restored\n')
   await expectDone(site.run('status'))
 })
+
+async function forceNewCluster(host: NodeName): Promise<void> {
+  await hostOutput(
+    host,
+    `set -e; echo ETCD_FORCE_NEW_CLUSTER=true >>/etc/etcd/etcd.env; systemctl restart etcd; sed -i '$d' /etc/etcd/etcd.env`,
+  )
+}

@@ -22,6 +22,8 @@ import { hostOutput, labHost, labReset, stateFiles, type NodeName } from '../../
 import { copyPrograms, installOn, startS3 } from '../support/copy-programs.ts'
 import { expectDone } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
+import { inventoryOf } from './every-day.ts'
+import { follow } from './follow.ts'
 import { readerAt, type Reader } from './reader.ts'
 
 // Runs the recipes of the page with the real programs. The host node4 is no member: it stores the copies.
@@ -47,6 +49,40 @@ beforeAll(async () => {
 beforeEach(({ skip }) => skip('reason' in programs, 'reason' in programs ? programs.reason : ''))
 afterAll(async () => {
   if (!('reason' in programs)) await labReset(['node4'])
+})
+
+test('the page for production leads from empty hosts to copied backups and exit code 0', long, async () => {
+  const production = 'docs/production.md'
+  const hosts: NodeName[] = ['node1', 'node2', 'node3']
+  await newHosts(hosts)
+  const site = await newSite({ nodes: hosts })
+  onTestFinished(() => site.remove())
+  const reader = readerWithPrograms(site)
+  // The store is also the machine of Patroni.
+  await hostOutput(
+    'node4',
+    `useradd postgres; printf '[Service]\\nExecStart=/bin/sleep infinity\\n' >/etc/systemd/system/patroni.service; systemctl daemon-reload`,
+  )
+  const repository = ['https://s3.example.com/etcd', `${s3}/of-production`] as const
+  writeFileSync(site.file, inventoryOf(production, site, [repository, ["'db1', 'db2'", `'${store}'`]]))
+  const credentials = blocksOf(production).find(({ language }) => language === 'ini')?.text ?? ''
+  await follow(production, reader, {
+    names: [repository],
+    steps: {
+      'mkdir -m 700 secrets': {
+        after: () =>
+          writeSecret(site, 's3-key', credentials.replace('KEY_ID', user.id).replace('SECRET_KEY', user.secret)),
+      },
+      // The disk of the test machine may be too slow for etcd.
+      'etcd-deploy check': { typed: (command) => `${command} || [ $? = 4 ]` },
+    },
+  })
+
+  expect(await hostOutput('node4', 'stat -c %U /etc/patroni/etcd/patroni.key')).toBe('postgres\n')
+  expect(await hostOutput('node4', 'ls /srv/s3/of-production/snapshots')).not.toBe('')
+  const added = await typeBlock(reader, 'git init -q; git add -A . ":!home"; git ls-files')
+  expect(added).toContain('inventory.ts')
+  expect(added).not.toMatch(/^pki\/|^secrets\/(?!\.gitignore)/m)
 })
 
 test('restic brings back the last copied write of three hosts', long, async () => {

@@ -1,10 +1,10 @@
-import { copyFileSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { expect } from 'vitest'
 
 import { blocksOf, read, root } from '../../docs/pages.ts'
-import { hostOutput, labHost, labReset } from '../../lab/lab.ts'
+import { hostOutput, labHost, labReset, type NodeName } from '../../lab/lab.ts'
 import { mustRun, type Ran } from '../../lab/process.ts'
 import { sshCommand } from '../../lab/ssh.ts'
 import type { Site } from '../support/site.ts'
@@ -14,6 +14,23 @@ import type { Reader } from './reader.ts'
 /** The hosts of the lab cannot install chrony, so this creates a replacement. */
 const standIn = `mkdir -p /etc/chrony/conf.d; ln -s /bin/sleep /usr/sbin/chronyd
 printf '[Service]\\nExecStart=/usr/sbin/chronyd infinity\\n' >/etc/systemd/system/chrony.service; systemctl daemon-reload`
+
+/** The hosts reach no package server. So each gets its own, with an update for a package whose configuration was edited. */
+const pendingUpdate = `set -e; umask 022; mkdir /srv/packages; cd /srv/packages
+for version in 1 2; do
+  mkdir -p $version/DEBIAN $version/etc
+  printf '%s\\n' 'Package: sample' "Version: $version" 'Architecture: all' 'Maintainer: lab' 'Description: sample' >$version/DEBIAN/control
+  echo /etc/sample.conf >$version/DEBIAN/conffiles
+  echo $version >$version/etc/sample.conf
+  dpkg-deb --build $version $version.deb
+done
+dpkg --install 1.deb
+echo edited >/etc/sample.conf
+{ cat 2/DEBIAN/control; echo Filename: ./2.deb; echo Size: $(wc -c <2.deb); echo SHA256: $(sha256sum <2.deb | cut -c-64); } >Packages
+rm -f /etc/apt/sources.list.d/*
+echo 'deb [trusted=yes] file:/srv/packages ./' >/etc/apt/sources.list`
+
+const hosts: NodeName[] = ['node1', 'node2', 'node3']
 
 /** These pages are about the cluster that README.md creates, so README.md comes first. */
 export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
@@ -54,11 +71,17 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
         "etcd-deploy exec -- sh -c 'df -h /var/lib/etcd | tail -1'": {
           after: ({ stdout }) => expect(stdout.match(/%/g)).toHaveLength(3),
         },
-        'etcd-deploy exec --sudo -- apt-get update': { untried: 'the hosts of the lab reach no package server' },
+        'etcd-deploy exec --sudo -- apt-get update': {
+          before: () => Promise.all(hosts.map((host) => hostOutput(host, pendingUpdate))),
+        },
         'etcd-deploy exec --rolling --reboot=if-needed --sudo -- env DEBIAN_FRONTEND=noninteractive apt-get -y --with-new-pkgs -o Dpkg::Options::=--force-confold upgrade':
           {
-            // The hosts of the lab cannot download packages.
-            typed: (command) => `${command} --simulate`,
+            after: async () => {
+              for (const host of hosts)
+                expect(await hostOutput(host, 'dpkg-query --show sample; cat /etc/sample.conf')).toBe(
+                  'sample\t2\nedited\n',
+                )
+            },
           },
         'etcd-deploy exec --rolling --reboot --on node2': { untried: 'exec-rolling.test.ts reboots the hosts' },
         'etcd-deploy logs --follow': {
@@ -127,7 +150,14 @@ export function everyDay(site: Site, reader: Reader): Record<string, Followed> {
       },
     },
     'docs/ci.md': {
+      names: hosts.map((host, index) => [`10.0.0.${index + 1}`, labHost(host).address]),
       steps: {
+        'ssh-keyscan 10.0.0.1 10.0.0.2 10.0.0.3 > known_hosts': {
+          after: () => {
+            const known = readFileSync(join(folder, 'known_hosts'), 'utf8')
+            for (const host of hosts) expect(known).toContain(`${labHost(host).address} ssh-ed25519 `)
+          },
+        },
         'etcd-deploy plan -i prod.ts --detailed-exitcode': {
           before: () => copyFileSync(site.file, join(folder, 'prod.ts')),
         },
@@ -166,7 +196,7 @@ export function withBinaries(inventory: string, site: Site): string {
 
 /** Resets the hosts, and writes the inventory of README.md. */
 export async function beginWithReadme(site: Site): Promise<void> {
-  await labReset(['node1', 'node2', 'node3'])
+  await labReset(hosts)
   writeFileSync(site.file, inventoryOf('README.md', site))
 }
 

@@ -37,8 +37,8 @@ test('every page with commands is followed, and no expectation is about a comman
     undo,
     upgrades,
   ].flatMap((pagesOf) => Object.entries(pagesOf(site, readerAt(site))))
-  // copies.test.ts runs the blocks of that page as a whole.
-  expect([...all.map(([page]) => page), 'docs/copies.md'].toSorted()).toEqual(
+  // copies.test.ts runs the two pages that need an off-site store.
+  expect([...all.map(([page]) => page), 'docs/copies.md', 'docs/production.md'].toSorted()).toEqual(
     pages.filter((page) => commandLines(page).length > 0).toSorted(),
   )
   expect(all.flatMap(([page, followed]) => outdated(page, followed))).toEqual([])
