@@ -1,11 +1,10 @@
-import { randomBytes } from 'node:crypto'
 import { hostname } from 'node:os'
 
 import { z } from 'zod'
 
 import { administrator } from '#base/own-user.ts'
 import type { Secret } from '#base/secret.ts'
-import { scrypt } from './scrypt.ts'
+import { hashOf, saltOf } from './password-hash.ts'
 import { storedFile, type PkiFolder } from './stored-file.ts'
 
 /**
@@ -58,41 +57,35 @@ export async function findPasswordReplacement(
   return successor && { user: successor.user, by: successor.by, at: successor.at }
 }
 
-/**
- * Records a password and returns its hash. Call it before etcd gets the password, so that an interruption cannot hide
- * the change. `currentHash` is the hash of the password that is being replaced, or '' if unknown. It is added first if
- * the history lacks it, as after an older release of etcd-deploy.
- */
-export async function addToHistory(
-  store: PkiFolder,
-  user: string,
-  password: Secret,
-  currentHash = '',
-): Promise<string> {
-  return (await addAllToHistory(store, new Map([[user, password]]), new Map([[user, currentHash]]))).get(user) ?? ''
+/** Works like `addAllToHistory` for one secret. */
+export async function addToHistory(store: PkiFolder, user: string, password: Secret): Promise<void> {
+  await addAllToHistory(store, new Map([[user, password]]), new Map())
 }
 
-/** Works like `addToHistory` for many users, and writes the file once. */
+/**
+ * Records passwords and returns their hashes. Call it before etcd gets them, so that an interruption cannot hide the
+ * change. `currentHashes` has the hashes of the passwords that are being replaced, or '' if unknown. Each is added first
+ * if the history lacks it, as after an older release of etcd-deploy.
+ */
 export async function addAllToHistory(
   store: PkiFolder,
   passwords: ReadonlyMap<string, Secret>,
   currentHashes: ReadonlyMap<string, string>,
 ): Promise<Map<string, string>> {
-  const hashes = new Map<string, string>()
-  if (passwords.size === 0) return hashes
+  if (passwords.size === 0) return new Map()
   const all = history.read(store) ?? []
   const recordedHashes = new Set(all.map(({ hash }) => hash))
   for (const [user, hash] of currentHashes)
     if (passwords.has(user) && hash !== '' && !recordedHashes.has(hash)) all.push({ user, hash, by: '', at: '' })
   const newestHashByUser = new Map(all.map(({ user, hash }) => [user, hash]))
-  for (const [user, password] of passwords) {
+  const hashed = [...passwords].map(async ([user, password]) => {
     const newestHash = newestHashByUser.get(user)
     // All passwords of a user share one salt, so that one slow scrypt call can search the whole history.
-    const hash = await hashOf(password, newestHash && saltOf(newestHash))
-    if (hash !== newestHash)
-      all.push({ user, hash, by: `${administrator()}@${hostname()}`, at: new Date().toISOString() })
-    hashes.set(user, hash)
-  }
+    return [user, await hashOf(password, newestHash && saltOf(newestHash))] as const
+  })
+  const hashes = new Map(await Promise.all(hashed))
+  const change = { by: `${administrator()}@${hostname()}`, at: new Date().toISOString() }
+  for (const [user, hash] of hashes) if (hash !== newestHashByUser.get(user)) all.push({ user, hash, ...change })
   await history.write(store, all)
   return hashes
 }
@@ -109,15 +102,4 @@ export function mergePasswordHistories(files: readonly Buffer[]): Buffer {
   return Buffer.from(JSON.stringify([...distinct.values()].toSorted((a, b) => a.at.localeCompare(b.at))))
 }
 
-export async function isHashOf(password: Secret, hash: string): Promise<boolean> {
-  return (await hashOf(password, saltOf(hash))) === hash
-}
-
-function saltOf(hash: string): string | undefined {
-  return hash.split(':')[1]
-}
-
-async function hashOf(password: Secret, salt = randomBytes(16).toString('hex')): Promise<string> {
-  const hash = await scrypt(password.reveal(), salt)
-  return `scrypt:${salt}:${hash.toString('hex')}`
-}
+export { isHashOf } from './password-hash.ts'

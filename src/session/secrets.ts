@@ -29,10 +29,25 @@ export function setInventoryOf(reveal: RevealSecret, cluster: Cluster): void {
 const inventories = new WeakMap<RevealSecret, Cluster>()
 
 function otherMissingSecrets(cluster: Cluster | undefined, failed: SecretSource): string[] {
-  const missing = new Set(sourcesIn(cluster).filter(isMissing).map(secretText))
-  missing.delete(secretText(failed))
-  return missing.size === 0 ? [] : [`these secrets of the inventory are missing too: ${[...missing].join(', ')}`]
+  if (cluster === undefined) return []
+  const all = missingSecrets.getOrInsertComputed(
+    cluster,
+    () => new Set(sourcesIn(cluster).filter(isMissing).map(secretText)),
+  )
+  const failedText = secretText(failed)
+  const named = all
+    .values()
+    .filter((each) => each !== failedText)
+    .take(maxNamed)
+    .toArray()
+  const more = all.size - Number(all.has(failedText)) - named.length
+  const list = `${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}`
+  return named.length === 0 ? [] : [`these secrets of the inventory are missing too: ${list}`]
 }
+
+/** Each missing secret has an error of its own, and thousands of users may lack their passwords. */
+const missingSecrets = new WeakMap<Cluster, Set<string>>()
+const maxNamed = 20
 
 /** Searches all values, so that a new key of the inventory cannot be forgotten here. */
 function sourcesIn(value: unknown): SecretSource[] {

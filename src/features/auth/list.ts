@@ -62,7 +62,8 @@ async function textOf(json: AuthJson, { roles }: CurrentAuth): Promise<string> {
     return all.length === 0 ? ['use no key'] : all
   }
   const roleRows = (role: string): string[][] => rightsOf(role).map((may, index) => [index === 0 ? role : '', may])
-  const unused = json.roles.filter(({ name }) => !json.users.some((user) => user.roles.includes(name)))
+  const used = new Set(json.users.flatMap((user) => user.roles))
+  const unused = json.roles.filter(({ name }) => !used.has(name))
   // The table has one row for each permission. A user or a role is named only in its first row.
   const rows = [
     ...json.users.flatMap(({ name, login, roles: granted }) =>

@@ -28,7 +28,7 @@ import { tokenKinds } from './tokens/kinds.ts'
 import { warnOfOldPatroni } from './tokens/old-patroni.ts'
 import { warnOfKeptTokens, warnOfOldTokens } from './tokens/warnings.ts'
 import { askingReader, compare, emptyAuth, refuseUnusable } from './users/compare.ts'
-import { notePassword, recordingPasswords } from './users/passwords.ts'
+import { notePasswords, recordingPasswords } from './users/passwords.ts'
 import { needMemberForAuth, readAuthOn } from './users/read.ts'
 
 /**
@@ -143,7 +143,7 @@ async function reset(session: Session, options: ChangeOptions, secret: Secret, b
     })
   await confirmQuorumImpact(session, options, { names: [node.name], why }, latest)
   const store = await session.state.openPki()
-  if (store !== undefined) await notePassword(store, root, secret)
+  if (store !== undefined) await notePasswords(store, new Map([[root, secret]]))
   await installRootPassword(session, secret)
   // A temporary certificate lets the script log in as root. The 2 numbers this batch of changes in the progress
   // display, after that of `resume`.

@@ -37,5 +37,7 @@ export const storedState = storedFile(
      * `revision` on, the users of the cluster have this password.
      */
     passwords: z.array(z.object({ user: z.string(), hash: z.string(), revision: z.number().optional() })).optional(),
+    /** The hashes of groups of these passwords. They only save time, so an older release may drop them. */
+    passwordGroups: z.array(z.string()).optional(),
   }),
 )

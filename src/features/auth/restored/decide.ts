@@ -65,7 +65,8 @@ export async function decideUsers(known: Knowledge): Promise<UsersDecision> {
       const confirmedHash = known.current?.has(name) === true ? inData?.hash : undefined
       // Prefer the replaced cluster's password, then the inventory's, then the one in the data if it is known to be
       // current. An empty hash means that no password logs in.
-      const hash = inReplaced?.hash || (await hashFor(secretOf(known.passwords, name), inData)) || (confirmedHash ?? '')
+      const hash =
+        inReplaced?.hash || (await hashFor(name, secretOf(known.passwords, name), inData)) || (confirmedHash ?? '')
       users.set(name, { ...(hash === '' && inReplaced), hash, roles: user.roles })
     }
   }
@@ -75,7 +76,7 @@ export async function decideUsers(known: Knowledge): Promise<UsersDecision> {
   if (isOn)
     users.set(
       root,
-      login === undefined ? rootUser : { roles: rootUser.roles, hash: await hashFor(login.secret, rootUser) },
+      login === undefined ? rootUser : { roles: rootUser.roles, hash: await hashFor(root, login.secret, rootUser) },
     )
   // etcd rejects tokens with an older auth revision. Raise it by a wide margin, so that all earlier tokens end, even if
   // the cluster keeps its signing key.
@@ -106,7 +107,7 @@ async function loginOfRoot(
 }
 
 /** Returns the stored hash if it fits the password, otherwise a new one. Empty without a password. */
-async function hashFor(secret: Secret | undefined, stored: StoredUser | undefined): Promise<string> {
+async function hashFor(user: string, secret: Secret | undefined, stored: StoredUser | undefined): Promise<string> {
   if (secret === undefined) return ''
-  return stored !== undefined && (await matches(secret, stored.hash)) ? stored.hash : bcryptHash(secret)
+  return stored !== undefined && (await matches(secret, stored.hash)) ? stored.hash : bcryptHash(user, secret)
 }

@@ -17,9 +17,13 @@ export function withUnreadHashes({ isOn, revision = 0, users, roles }: CurrentAu
   }
 }
 
-/** Hashes a password as etcd does by default. */
-export async function bcryptHash(password: Secret): Promise<string> {
-  return (await import('bcryptjs')).hash(password.reveal(), 10)
+/** Hashes a password as etcd does by default, once for each user in a run. */
+export async function bcryptHash(user: string, password: Secret): Promise<string> {
+  const { made, verdicts } = knownAbout(password)
+  const hash = made.get(user) ?? (await (await import('bcryptjs')).hash(password.reveal(), 10))
+  made.set(user, hash)
+  verdicts.set(hash, true)
+  return hash
 }
 
 /**
@@ -28,5 +32,22 @@ export async function bcryptHash(password: Secret): Promise<string> {
  */
 export async function matches(password: Secret, hash: string): Promise<boolean> {
   if (!/^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z\d]{53}$/.test(hash)) return hash === unreadHash
-  return (await import('bcryptjs')).compare(password.reveal(), hash)
+  const { verdicts } = knownAbout(password)
+  const fits = verdicts.get(hash) ?? (await (await import('bcryptjs')).compare(password.reveal(), hash))
+  verdicts.set(hash, fits)
+  return fits
+}
+
+/** A restore looks at each password up to five times, and bcrypt takes a tenth of a second. */
+interface Known {
+  /** The new hashes, by user: equal ones would show that users share a password. */
+  made: Map<string, string>
+  /** Whether the password fits, by hash. */
+  verdicts: Map<string, boolean>
+}
+
+const known = new WeakMap<Secret, Known>()
+
+function knownAbout(password: Secret): Known {
+  return known.getOrInsertComputed(password, () => ({ made: new Map(), verdicts: new Map() }))
 }

@@ -19,7 +19,7 @@ import { storedState } from '../stored.ts'
 import {
   comparePasswords,
   isPasswordPrompted,
-  notePassword,
+  notePasswords,
   type Password,
   type Passwords,
 } from '../users/passwords.ts'
@@ -57,12 +57,16 @@ export async function restoredUsers(
   // Controllers can share `pki/` through the hosts. If the newest copy could not be fetched, reading a password fails
   // with that error, because a colleague may have replaced any of them.
   const notFetched = session.sharing?.notFetched
-  const read: RevealSecret = notFetched ? () => Promise.reject(notFetched) : mayPrompt ? reveal : silentReader()
+  const reader = mayPrompt ? reveal : silentReaders.getOrInsertComputed(reveal, silentReader)
+  const read: RevealSecret = notFetched ? () => Promise.reject(notFetched) : reader
   const passwords: Passwords = auth ? await passwordsAtHand(auth, store, candidates.data, read) : new Map()
   const upToDateInSnapshot = currentPasswords(notFetched ? undefined : store, sources, passwords)
   const facts: Knowledge = { ...sources, auth, passwords, kept: hostPasswords, current: upToDateInSnapshot }
   return { ...facts, ...(await decideUsers(facts)) }
 }
+
+/** One for each run. A restore decides several times, and the slow hashes are kept with each password that was read. */
+const silentReaders = new WeakMap<RevealSecret, RevealSecret>()
 
 /** Whether `pki/` is up to date, as far as the controller knows, and says that authentication was off. */
 export async function wasRecordedOff(session: Session): Promise<boolean> {
@@ -79,13 +83,14 @@ export async function noteRestoredAuth(session: Session, isOn: boolean): Promise
  */
 export async function storeRestoredPasswords(session: Session, restored: RestoredUsers): Promise<void> {
   const { users, present, passwords, login } = restored
+  const changed = new Map<string, Secret>()
   for (const [name, { hash }] of users.users) {
     // Record only a password that the restore changes to that of the inventory.
     const secret = hash === present?.users.get(name)?.hash ? undefined : secretOf(passwords, name)
-    if (secret === undefined || !(await matches(secret, hash))) continue
-    const store = await readableStore(session)
-    if (store !== undefined) await notePassword(store, name, secret)
+    if (secret !== undefined && (await matches(secret, hash))) changed.set(name, secret)
   }
+  const store = changed.size === 0 ? undefined : await readableStore(session)
+  if (store !== undefined) await notePasswords(store, changed)
   await noteRestoredAuth(session, users.isOn)
   await noteLockedUsers(session, restored)
   if (login !== undefined) await withLocks(session, (locked) => installRootPassword(locked, login.secret))

@@ -22,7 +22,8 @@ import { storedState } from '../stored.ts'
 import { warnOfOldTokens } from '../tokens/warnings.ts'
 import { changesOf } from './changes.ts'
 import { authDifferences, turnOn, type AuthDifference } from './differences.ts'
-import { recordingPasswords, type Passwords } from './passwords.ts'
+import { recordGroups } from './password-groups.ts'
+import { recordingPasswords, secretsIn, type Passwords } from './passwords.ts'
 import { withOmittedUsersAndRoles, parseAuth, readAuthOn, readScript, type CurrentAuth } from './read.ts'
 import { applyOverOneConnection } from './send-many.ts'
 
@@ -62,7 +63,9 @@ export async function applyUsers(
   // Record in `pki/` when these users' logins became invalid. Do so only now, because the failed logins up to this
   // point may have been our own.
   const loggedOutUsers = usersIn([...passwordChanges, ...applied.filter(endsLogin)])
-  if (!applied.includes(turnOn)) await noteInvalidatedLogins(await session.state.openPki(), loggedOutUsers)
+  const store = await session.state.openPki()
+  if (!applied.includes(turnOn)) await noteInvalidatedLogins(store, loggedOutUsers)
+  if (applied.length > 0) await recordGroups(store, wanted.auth, secretsIn(wanted.passwords))
 }
 
 function differencesToApply(
@@ -118,13 +121,17 @@ export function applyDifferences(
     // If there are many simple requests, the controller sends them over one connection. Scripts on the host apply the
     // `rest`.
     const authAfter = await recordingPasswords(store, authBefore.clusterId, passwordsAfter(differences), async () => {
-      const rest = await applyOverOneConnection(locked, node.name, differences, async () =>
-        (await import('#session/kv/open.ts')).openKv(locked, node.name),
-      )
+      const onOtherPassword = (checked: AuthDifference): void => onNewPasswords(authBefore, [checked])
+      const rest = await applyOverOneConnection(locked, differences, {
+        host: node.name,
+        open: async () => (await import('#session/kv/open.ts')).openKv(locked, node.name),
+        currentAuth: authBefore,
+        onOtherPassword,
+      })
       if (rest.length === 0) return readAuthOn(locked, node)
-      const changes = changesOf(cluster, node, rest, authBefore, (checked) => onNewPasswords(authBefore, [checked]))
+      const changes = changesOf(cluster, node, rest, authBefore, onOtherPassword)
       // The progress display numbers each batch of changes. Those sent over one connection were the first.
-      const waveNumber = rest.length < differences.length ? 2 : 1
+      const waveNumber = rest === differences ? 1 : 2
       const { readings, failures } = await applyWaveAndRead(locked, changes, probes, waveNumber)
       if (failures.length > 0) throw combineErrors(failures, 'the users and roles could not be changed')
       return authInReadings(locked, node, readings)

@@ -10,6 +10,7 @@ import { acceptedPassword } from '#observe/login.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import type { Session } from '#session/session.ts'
+import { authCallsAtOnce, hasPassword } from '../logins/accepted.ts'
 import { storedState } from '../stored.ts'
 import type { AuthDifference, PasswordChange } from './differences.ts'
 import { lostAccess } from './lost-access.ts'
@@ -84,7 +85,10 @@ type Change = AuthDifference & PasswordChange
  * Returns the changes that replace a password which clients may be using. A `password-check` is a password that etcd
  * may have already. So each new password is tested by a login, and left out if it works.
  */
-async function changesOfUsedPasswords(session: Session, { differences, node, observed }: Proposal): Promise<Change[]> {
+async function changesOfUsedPasswords(
+  session: Session,
+  { currentAuth, differences, node, observed }: Proposal,
+): Promise<Change[]> {
   // A restore can leave users without a password. No client can log in as one of them.
   const withoutPassword = new Set(storedState.read(await session.state.openPki())?.lockedByRestore)
   const changes: Change[] = []
@@ -98,8 +102,8 @@ async function changesOfUsedPasswords(session: Session, { differences, node, obs
   try {
     const kv = await (await import('#session/kv/open.ts')).openKv(session, node.name)
     const test = async ({ user, secret }: Change): Promise<boolean> =>
-      secret !== undefined && kv.acceptsLogin(user, secret)
-    const isAccepted = await inParallel(changes, test, loginsAtOnce).finally(() => kv.close())
+      secret !== undefined && hasPassword(kv, currentAuth, user, secret)
+    const isAccepted = await inParallel(changes, test, authCallsAtOnce).finally(() => kv.close())
     return changes.filter((_, index) => isAccepted[index] !== true)
   } catch (error) {
     // A password that could not be tested may differ.
@@ -107,9 +111,6 @@ async function changesOfUsedPasswords(session: Session, { differences, node, obs
     return changes
   }
 }
-
-/** Test only a few logins at once, as each keeps a core of the member busy with bcrypt. */
-const loginsAtOnce = 2
 
 function passwordText(auth: Auth, { user, secret }: Change): string {
   if (secret === undefined) return `remove the password of ${user}`

@@ -1,18 +1,15 @@
 import { DeployError, exitCode, usageError } from '#base/errors.ts'
+import { inParallel } from '#base/in-parallel.ts'
 import { Secret } from '#base/secret.ts'
 import { root } from '#inventory/auth-names.ts'
 import { secretText } from '#inventory/explain/entry.ts'
 import type { Auth, AuthUser, RevealSecret, SecretSource } from '#inventory/model.ts'
 import { replacedError } from '#login/old-password.ts'
-import {
-  addAllToHistory,
-  addToHistory,
-  isHashOf,
-  passwordsByUser,
-  findPasswordReplacement,
-} from '#login/password-history.ts'
+import { isHashOf } from '#login/password-hash.ts'
+import { addAllToHistory, passwordsByUser, findPasswordReplacement } from '#login/password-history.ts'
 import type { PkiStore } from '#pki/store.ts'
 import { storedState } from '../stored.ts'
+import { recognizeGroups } from './password-groups.ts'
 
 /**
  * How the password in the inventory compares with the one that was set last. etcd shows no passwords, so their hashes
@@ -59,18 +56,20 @@ export async function comparePasswords(
   { reveal, allowsOld }: PasswordReader,
 ): Promise<Passwords> {
   const hashes = recordedHashes(store, clusterId)
-  let history: ReturnType<typeof passwordsByUser> | undefined
-  const compare = async (user: string, source: AuthUser['password']): Promise<Password> => {
-    const hash = hashes.get(user)
+  const read = async (user: string, source: AuthUser['password']): Promise<Password> => {
     if (source === 'keep') return { kind: 'keep' }
-    if (source === undefined) return { kind: hash === undefined ? 'none' : 'removed' }
+    if (source === undefined) return { kind: hashes.has(user) ? 'removed' : 'none' }
     const secret = await reveal(source).catch((error: unknown) => {
       if (error instanceof DeployError && error.exitCode !== exitCode.interrupted) return error
       throw error
     })
     if (secret instanceof DeployError) return { kind: 'missing', error: secret }
     const error = invalidPassword(user, source, secret.reveal())
-    if (error !== undefined) return { kind: 'invalid', error }
+    return error === undefined ? { kind: 'unrecorded', secret } : { kind: 'invalid', error }
+  }
+  let history: ReturnType<typeof passwordsByUser> | undefined
+  const compare = async (user: string, source: SecretSource, secret: Secret): Promise<Password> => {
+    const hash = hashes.get(user)
     if (hash && (await isHashOf(secret, hash))) return { kind: 'same', secret }
     history ??= passwordsByUser(store)
     const replacement = await findPasswordReplacement(history.get(user) ?? [], secret)
@@ -78,8 +77,22 @@ export async function comparePasswords(
     if (refusal !== undefined && !(await allowsOld(user, refusal))) return { kind: 'replaced', error: refusal }
     return { kind: hash ? 'changed' : 'unrecorded', secret }
   }
-  const all = usersWithRoot(auth).map(async ([user, { password }]) => [user, await compare(user, password)] as const)
-  return new Map(await Promise.all(all))
+  const users = usersWithRoot(auth)
+  const passwords = new Map(
+    await inParallel(users, async ([user, { password }]) => [user, await read(user, password)] as const),
+  )
+  const secrets = secretsIn(passwords)
+  await recognizeGroups(store, auth, secrets)
+  await inParallel(users, async ([user, { password: source }]) => {
+    const secret = secrets.get(user)
+    if (secret !== undefined && typeof source === 'object') passwords.set(user, await compare(user, source, secret))
+  })
+  return passwords
+}
+
+/** The passwords that are at hand and usable, by user. */
+export function secretsIn(passwords: Passwords): Map<string, Secret> {
+  return new Map([...passwords].flatMap(([user, password]) => ('secret' in password ? [[user, password.secret]] : [])))
 }
 
 /** Returns the hashes in `pki/`, by user, if they are those of this cluster. */
@@ -110,8 +123,7 @@ export async function recordingPasswords<T>(
     // which no user can have.
     if (password !== 'none') secrets.set(user, password === 'removed' ? new Secret('') : password)
   }
-  const lastHashes = new Map(storedState.read(store)?.passwords?.map(({ user, hash }) => [user, hash]))
-  for (const [user, hash] of await addAllToHistory(store, secrets, lastHashes)) {
+  for (const [user, hash] of await notePasswords(store, secrets)) {
     if (newPasswords.get(user) === 'removed') continue
     hashesDuringChange.set(user, '')
     hashesAfterChange.set(user, hash)
@@ -136,10 +148,10 @@ export async function recordingPasswords<T>(
   return result
 }
 
-/** Adds a password to the history, so that the user's earlier ones count as replaced. Returns its hash. */
-export function notePassword(store: PkiStore, user: string, password: Secret): Promise<string> {
-  const before = storedState.read(store)?.passwords?.find((each) => each.user === user)
-  return addToHistory(store, user, password, before?.hash)
+/** Adds passwords to the history, so that the earlier ones of their users count as replaced. Returns their hashes. */
+export function notePasswords(store: PkiStore, secrets: ReadonlyMap<string, Secret>): Promise<Map<string, string>> {
+  const lastHashes = new Map(storedState.read(store)?.passwords?.map(({ user, hash }) => [user, hash]))
+  return addAllToHistory(store, secrets, lastHashes)
 }
 
 function invalidPassword(user: string, source: SecretSource, password: string): DeployError | undefined {

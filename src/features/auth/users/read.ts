@@ -72,14 +72,22 @@ export async function withOmittedUsersAndRoles(
   signal: AbortSignal,
 ): Promise<CurrentAuth> {
   if (many.length === 0) return listed
+  // That takes a request for each user and role, so a run does it only once for each revision.
+  const last = lastReadings.get(host)
+  if (listed.revision !== undefined && listed.revision === last?.revision && listed.clusterId === last.clusterId)
+    return { ...listed, users: last.users, roles: last.roles }
   const { readUsersAndRoles } = await import('./read-many.ts')
   try {
-    return { ...listed, ...(await readUsersAndRoles(host, access, many, signal)) }
+    const currentAuth = { ...listed, ...(await readUsersAndRoles(host, access, many, signal)) }
+    lastReadings.set(host, currentAuth)
+    return currentAuth
   } catch (error) {
     if (signal.aborted || !(error instanceof DeployError)) throw error
     throw notRead(host.name, error.answered ?? error.message)
   }
 }
+
+const lastReadings = new WeakMap<Host, CurrentAuth>()
 
 export function readScript(access: readonly string[]): Script {
   return { text: script, args: access }
