@@ -101,5 +101,3 @@ export function mergePasswordHistories(files: readonly Buffer[]): Buffer {
   const distinct = new Map(all.map((each) => [`${each.hash} ${each.at}`, each]))
   return Buffer.from(JSON.stringify([...distinct.values()].toSorted((a, b) => a.at.localeCompare(b.at))))
 }
-
-export { isHashOf } from './password-hash.ts'
