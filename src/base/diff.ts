@@ -8,3 +8,8 @@ export function withoutNewFiles(diff: string | undefined): string | undefined {
   const files = filesOf(diff ?? '')
   return files.filter((file) => !file.startsWith('--- /dev/null')).join('') || undefined
 }
+
+/** Keeps only the names of the files and the changed lines. */
+export function withoutContext(diff: string): string {
+  return diff.replaceAll(/^(?: |@@).*\n?/gm, '')
+}

@@ -98,7 +98,7 @@ export function markBefore(marks: readonly TimeMark[], timeMs: number): (TimeMar
 export function markText(mark: TimeMark & { isExact: boolean }, timeMs: number): string {
   if (mark.isExact) return `${timeText(timeMs)} is revision ${mark.revision}`
   const earlier = spanText(timeMs - mark.timeMs)
-  return `the last revision known before ${timeText(timeMs)} is ${mark.revision}, which may be up to ${earlier} earlier`
+  return `using revision ${mark.revision}, the state at ${timeText(mark.timeMs)}; the cluster may have changed in the ${earlier} until the given time`
 }
 
 /**

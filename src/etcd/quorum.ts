@@ -20,6 +20,8 @@ export interface Voter {
   cutFrom?: readonly string[]
   /** It is the leader. */
   leads?: boolean
+  /** A person keeps it stopped. This only explains why it is not healthy. */
+  isHeld?: true
 }
 
 /** Whether a member may be stopped, added or removed without the loss of quorum. */
@@ -143,22 +145,26 @@ function reasonOf(self: Voter | undefined, voters: readonly Voter[]): RefusalRea
   return healthyWithout([self.name], voters).length < needed ? 'quorum-would-be-lost' : 'links-are-down'
 }
 
-/** Explains the count of votes, as in `3 voters, quorum 2, healthy 2 (down: c): without a 1 would be left`. */
+/** Explains the count of votes, as in `c is down; stopping a would leave 1 of 3 voters, but the quorum is 2`. */
 export function arithmeticOf(names: readonly string[], voters: readonly Voter[]): string {
-  const namesWith = (health: VoterHealth): string =>
-    voters
-      .filter((voter) => voter.health === health)
-      .map((voter) => voter.name)
-      .join(', ')
-  const down = namesWith('down')
-  const unknown = namesWith('unknown')
+  const namesThatAre = (state: VoterHealth | 'held'): string[] =>
+    voters.flatMap(({ name, health, isHeld }) => ((isHeld === true ? 'held' : health) === state ? name : []))
+  const known = (['held', 'down'] as const).map((state) => {
+    const subjects = namesThatAre(state)
+    return subjects.length > 0 && `${subjects.join(', ')} ${subjects.length === 1 ? 'is' : 'are'} ${state}`
+  })
+  const unknown = namesThatAre('unknown').join(', ')
   const brokenLinks = brokenLinksText(healthyWithout(names, voters))
-  const details = [down && `down: ${down}`, unknown && `not known: ${unknown}`, brokenLinks].filter(Boolean).join('; ')
-  const healthy = voters.filter((voter) => voter.health === 'healthy').length
-  const count = `${voters.length} voter${voters.length === 1 ? '' : 's'}, quorum ${quorumOf(voters.length)}, healthy ${healthy}`
-  const votes = votesWithout(names, voters)
-  const remainingText = brokenLinks === '' ? `${votes} would be left` : `at most ${votes} could vote together`
-  return `${count}${details === '' ? '' : ` (${details})`}: without ${names.join(' and ')} ${remainingText}`
+  const left = `${votesWithout(names, voters)} of ${voters.length} voter${voters.length === 1 ? '' : 's'}`
+  const outcome = brokenLinks === '' ? left : `at most ${left} that reach each other`
+  return [
+    ...known,
+    unknown && `the health of ${unknown} is unknown`,
+    brokenLinks && `there is ${brokenLinks}`,
+    `stopping ${names.join(', ')} would leave ${outcome}, but the quorum is ${quorumOf(voters.length)}`,
+  ]
+    .filter(Boolean)
+    .join('; ')
 }
 
 function brokenLinksText(voters: readonly Voter[]): string {

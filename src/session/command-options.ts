@@ -22,13 +22,13 @@ export function withHostOptions(command: Command, lines: readonly string[]) {
 }
 
 /** Adds the options of commands that can change only some of the hosts. */
-export function withChangeOptions(command: Command, lines: readonly string[]) {
+export function withChangeOptions(command: Command, lines: readonly string[], downtimeHelp = allowDowntime) {
   return withHostOptions(command, lines)
     .option(
       '--on <nodes>',
       'change only these nodes (names or zones, separated by commas); the other hosts count only for the quorum',
     )
-    .option('--allow-downtime', allowDowntime)
+    .option('--allow-downtime', downtimeHelp)
 }
 
 /** Takes the inventory from an argument, instead of `-i`. */
@@ -52,7 +52,7 @@ export const allowOldAuth =
 export const allowOldLocks =
   'restore all leases and their keys unchanged, also outdated locks, and do not wait for Vault to step down'
 export const allowOldPassword = 'set a password of a user again although it was replaced'
-export const allowDowntime = 'restart a member although clients are not served meanwhile, as with one or two members'
+export const allowDowntime = 'restart a member even if clients are not served meanwhile, as with one or two members'
 export const allowUndelivered =
   'continue even if these machines of clients cannot get their certificates (names, separated by commas)'
 export const noSnapshot = 'save no snapshot before the first change'
@@ -66,7 +66,7 @@ export const sshKey = 'private key (default: the keys of your SSH agent and the 
 export const sshSudo =
   'use sudo: yes (without password), no, or the source of its password: prompt, env:NAME or file:PATH'
 export const verbose = 'show every step with its reason, and every command on every host'
-const yes = 'answer yes, except to questions that name another option, as about host keys or dead hosts'
+const yes = 'skip confirmations; does not accept host keys or downtime, and declares no host dead'
 
 function withInventory(command: Command) {
   return command.option(

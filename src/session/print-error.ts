@@ -1,11 +1,13 @@
 import type { ExitCode } from '#base/errors.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonLine } from '#ui/json.ts'
 
 /** Prints an error as text on stderr. */
 export async function wordFailure(error: unknown): Promise<void> {
-  process.stderr.write(`${wordError(error, await loadColorsFor('stderr'))}\n`)
+  const text = wordError(error, await loadColorsFor('stderr'))
+  process.stderr.write(`${fit(text, columnsOf(process.stderr))}\n`)
 }
 
 /** Prints an error as JSON on stdout, in place of the result. */

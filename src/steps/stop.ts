@@ -53,11 +53,11 @@ export function runs({ process, unit }: ReachedHost): boolean {
   return process !== undefined || ['active', 'activating', 'reloading'].includes(unit.active)
 }
 
-/** Returns the text that shows the user the votes before and after a stop of all members. */
+/** Returns the text that shows the user the votes before a stop of all members. */
 export function arithmeticOfAll(cluster: Cluster, observed: ObservedState): string {
   const all = voters(cluster, observed)
   const healthy = all.filter(({ health }) => health === 'healthy').length
-  return `${all.length} voter${all.length === 1 ? '' : 's'}, quorum ${quorumOf(all.length)}, healthy ${healthy}: 0 would be left`
+  return `${healthy} of ${all.length} voter${all.length === 1 ? '' : 's'} ${healthy === 1 ? 'is' : 'are'} healthy`
 }
 
 /** Returns such a text if stopping these members would lose the quorum, and otherwise undefined. */

@@ -4,7 +4,8 @@ import { Writable } from 'node:stream'
 import { DeployError, exitCode, refusedError } from '#base/errors.ts'
 import { Secret } from '#base/secret.ts'
 import type { Ask } from '#engine/events.ts'
-import { cleanLine, wrap } from './text.ts'
+import { wrapMessage } from './fit.ts'
+import { cleanLine } from './text.ts'
 
 /**
  * The questions that a command can ask on the terminal. Without a terminal, they throw. `flag` is the command-line
@@ -141,6 +142,6 @@ function readLine(prompt: string, { input, output, signal, interrupt, echo }: Li
 function printable(question: string, { columns }: NodeJS.WriteStream): string {
   return question
     .split('\n')
-    .flatMap((line) => wrap(cleanLine(line), columns - 1))
+    .flatMap((line) => wrapMessage(cleanLine(line), columns - 1))
     .join('\n')
 }

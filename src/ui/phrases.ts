@@ -40,9 +40,9 @@ export function phraseOf(event: RunEvent): string | undefined {
     case 'wave':
       return event.changes.length === 0
         ? undefined
-        : `wave ${event.number}: ${countText(event.changes.length, 'change')}`
+        : `batch ${event.number}: ${countText(event.changes.length, 'change')}`
     case 'change-begin':
-      return `${event.host}: ${event.what} (${event.why})${event.takesDown === undefined ? '' : `, takes ${event.takesDown} down temporarily`}`
+      return `${event.host}: ${event.what} (${event.why})${event.takesDown === undefined ? '' : `, takes ${event.takesDown} down`}`
     case 'change-end':
       return `${event.host}: ${event.what}: ${ended(event)}${event.error === undefined ? '' : `: ${event.error.message}`}`
     case 'progress':
@@ -58,7 +58,7 @@ export function phraseOf(event: RunEvent): string | undefined {
     case 'command':
       return `${event.host}: ran "${event.what}" in ${durationText(event.durationMs)}${event.code === 0 ? '' : `, exit status ${event.code}`}`
     case 'pause':
-      return `paused after ${event.stage}: ${event.message}`
+      return `paused: now ${event.message} (last stage done: ${event.stage})`
     case 'operation-step':
     case 'error':
     case 'run-end':
@@ -68,8 +68,7 @@ export function phraseOf(event: RunEvent): string | undefined {
 
 function observed(hosts: { host: string; reached: boolean }[]): string {
   const lost = hosts.filter(({ reached }) => !reached).map(({ host }) => host)
-  const read = `read ${countText(hosts.length - lost.length, 'host')}`
-  return lost.length === 0 ? read : `${read}, not reached: ${lost.join(', ')}`
+  return lost.length === 0 ? `read ${countText(hosts.length, 'host')}` : `could not read ${lost.join(', ')}`
 }
 
 function ended({ outcome, durationMs }: { outcome: 'done' | 'failed'; durationMs: number }): string {

@@ -58,7 +58,7 @@ async function printOverlap(setting: Setting, world: World, step: string): Promi
 }
 
 function printRun({ output, exitCode, harms }: Run): number {
-  console.log(output.replaceAll(/^[\d-]+T[\d:]+Z |^.* not seen: the model has no ports.*\n/gm, '').trimEnd())
+  console.log(output.replaceAll(/^[\d-]+T[\d:]+Z |^.*could not check .*: the model has no ports.*\n/gm, '').trimEnd())
   console.log([`exit code ${exitCode}`, ...harms].join('; '))
   return exitCode
 }

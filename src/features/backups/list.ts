@@ -14,8 +14,9 @@ import { unreachableNames } from '#session/connect.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { withSession } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
-import { table } from '#ui/table.ts'
+import { table, type Column } from '#ui/table.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText, bytesText } from '#ui/units.ts'
 
@@ -47,7 +48,9 @@ export function backupList(options: CommonOptions): Promise<ExitCode> {
     const spans = session.cluster.backup?.journalS === undefined ? undefined : restorableSpans(backups, segments)
     const json: BackupsJson = { v: 1, type: 'backups', backups, ...(spans && { spans }), unread }
     const hasCopyWith = session.cluster.backup?.copyWith !== undefined
-    session.answer(`${options.json === true ? jsonText(json) : await textOf(json, hosts.length, hasCopyWith)}\n`)
+    session.answer(
+      `${options.json === true ? jsonText(json) : fit(await textOf(json, hosts.length, hasCopyWith), columnsOf(process.stdout))}\n`,
+    )
     // Fail if no host could be read, or if the listing failed on a host that was reached.
     const hasFailed = unread.length === hosts.length || listing.unread.some(({ isUnreachable }) => !isUnreachable)
     return hasFailed ? exitCode.failed : exitCode.done
@@ -74,9 +77,22 @@ function journalFooter(spans: readonly RestorableSpan[] | undefined): string {
   return ['\n', 'With the journal, --at and --revision restore any moment from:', ...lines].join('\n')
 }
 
+/** The name of a backup ends with its host, and a footnote explains a suspect one. */
+const columns: Column[] = [
+  { title: 'BACKUP' },
+  { title: 'HOST', optional: 1 },
+  { title: 'MEMBER', optional: 2 },
+  { title: 'CLUSTER ID', optional: 3 },
+  { title: 'REVISION' },
+  { title: 'KEYS' },
+  { title: 'SIZE', optional: 5 },
+  { title: 'SAME AS', optional: 4 },
+  { title: 'TESTED' },
+  { title: 'COPIED' },
+]
+
 async function tableOf(backups: readonly BackupJson[], hasCopyWith: boolean): Promise<string> {
   if (backups.length === 0) return `there is no backup yet; to save one now: ${suggest`backup now`}`
-  const titles = ['BACKUP', 'HOST', 'MEMBER', 'CLUSTER ID', 'REVISION', 'KEYS', 'SIZE', 'SAME AS', 'TESTED', 'COPIED']
   const rows = backups.map((backup) => {
     const { name, host, member, clusterId, revision, keys, sizeBytes, comparedWith, tested, copied } = backup
     return [
@@ -93,9 +109,7 @@ async function tableOf(backups: readonly BackupJson[], hasCopyWith: boolean): Pr
     ]
   })
   const remarks = backups.flatMap((backup) => remarksOn(backup).map((remark) => `! ${cleanLine(remark)}`))
-  const columns = titles.map((title) => ({ title }))
-  const width = process.stdout.isTTY ? { maxWidth: process.stdout.columns } : {}
-  const text = table(columns, rows, { colors: await loadColorsFor('stdout'), ...width })
+  const text = table(columns, rows, { colors: await loadColorsFor('stdout'), maxWidth: columnsOf(process.stdout) })
   return [text, ...(remarks.length === 0 ? [] : ['', ...remarks])].join('\n')
 }
 

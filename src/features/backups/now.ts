@@ -118,9 +118,10 @@ export async function saveOn(
       })
     const lines = withoutStalls(stdout)
     if (code === 0) {
+      // The output of `copyWith` may have pushed this line out of the end of the journal.
       emit({
         type: 'note',
-        message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? lines}`,
+        message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? 'saved a backup'}`,
       })
       for (const line of lines.split('\n'))
         if (noteworthyLine.test(line)) emit({ type: 'warning', host: name, message: line })

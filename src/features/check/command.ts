@@ -9,6 +9,7 @@ import type { CommonOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { unreachableHosts } from '#session/stages/hosts-provider.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { measureDisks, measuredS } from './disks.ts'
 import { checkHostSettings } from './host-settings.ts'
@@ -37,7 +38,9 @@ export function check(options: CheckOptions): Promise<ExitCode> {
     // Judge again, with the timing that the inventory has now.
     const result = verdictOf({ ...measured, cluster: edited ?? session.cluster })
     const view = { colors: await loadColorsFor('stdout'), columns: process.stdout.columns ?? 120 }
-    session.answer(`${options.json === true ? jsonText(result) : checkText(result, view)}\n`)
+    session.answer(
+      `${options.json === true ? jsonText(result) : fit(checkText(result, view), columnsOf(process.stdout))}\n`,
+    )
     // This is exit code 4: something needs attention.
     if (!result.suits || edited === undefined) return exitCode.differs
     return isCheckComplete(result) ? exitCode.done : exitCode.failed

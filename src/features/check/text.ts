@@ -1,4 +1,5 @@
 import type { Colors } from '#ui/colors.ts'
+import { withoutRepeats } from '#ui/findings.ts'
 import { table } from '#ui/table.ts'
 import { adviceLines, cleanLine, wrap } from '#ui/text.ts'
 import { bytesText } from '#ui/units.ts'
@@ -15,7 +16,7 @@ export function checkText(result: CheckJson, { colors, columns }: { colors: Colo
       { colors, maxWidth: columns },
     )
   const listed = (mark: string, findings: Finding[]): string[] =>
-    findings.flatMap(({ host, message, next }) => [
+    withoutRepeats(findings, ({ code }) => code).flatMap(({ host, message, next }) => [
       marked(mark, host === null ? message : `${host}: ${message}`),
       ...adviceLines(next).map((line) => `  ${colors.dim(line)}`),
     ])

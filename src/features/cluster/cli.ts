@@ -94,7 +94,11 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
     stopsAtWrongKey: true,
     listed: { group: 'Operate', position: 190, summary: 'stop the cluster, or some members' },
   })
-  withChangeOptions(stop, ['stop', 'stop inventory.ts --yes', 'stop --on node2', "stop --on node2 --hold 'new disk'"])
+  withChangeOptions(
+    stop,
+    ['stop', 'stop inventory.ts --yes', 'stop --on node2', "stop --on node2 --hold 'new disk'"],
+    'stop the members even if the cluster loses its quorum, or if they may not start again',
+  )
     .description('stop the cluster, or with --on some members; without --hold, they start again when their hosts boot')
     .argument('[inventory]', 'inventory file')
     .option('--hold <reason>', 'with --on: let nothing start these members until start --on names them')

@@ -1,7 +1,8 @@
-import { withoutNewFiles } from '#base/diff.ts'
+import { withoutContext, withoutNewFiles } from '#base/diff.ts'
 import { suggestionsIn } from '#base/suggest.ts'
 import type { Colors } from '#ui/colors.ts'
 import { diffPrinter } from '#ui/diff.ts'
+import { fit } from '#ui/fit.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
 
@@ -35,19 +36,20 @@ export interface Plan {
   namesCommands?: boolean
 }
 
-/** Formats the changes that the commands would make. */
-export function planText({ inPki, commands, namesCommands = false }: Plan, colors: Colors): string {
+/** Formats the changes that the commands would make. All lines but those of diffs are fitted into `columns`. */
+export function planText({ inPki, commands, namesCommands = false }: Plan, colors: Colors, columns = Infinity): string {
   const waves = commands.flatMap((command) => command.waves)
   if (waves.length + inPki.length === 0) return `${colors.green('✔')} Nothing to change: the hosts match the inventory.`
   const printDiffs = diffPrinter(colors)
+  const fitted = (texts: readonly string[]): string[] => texts.map((text) => fit(text, columns))
   const controllerLines = inPki.length === 0 ? [] : [colors.bold('On this machine, in pki/'), `  ${inPki.join(', ')}`]
   let waveNumber = 0
   const lines = commands.flatMap(({ line, notes, waves: ofCommand }) => [
-    ...(namesCommands ? [colors.bold(`By ${line}`), ...notes.map((note) => `  ${cleanLine(note)}`)] : []),
+    ...fitted(namesCommands ? [colors.bold(`By ${line}`), ...notes.map((note) => `  ${cleanLine(note)}`)] : []),
     ...ofCommand.flatMap((wave) => [
-      colors.bold(`Wave ${++waveNumber}`),
+      colors.bold(`Batch ${++waveNumber}`),
       ...groupByChange(wave).flatMap((same) => [
-        ...heading(same, colors),
+        ...fitted(heading(same, colors)),
         ...printDiffs(same).map((diffLine) => `    ${diffLine}`),
       ]),
     ]),
@@ -56,22 +58,28 @@ export function planText({ inPki, commands, namesCommands = false }: Plan, color
   const hosts = new Set(changes.map(({ host }) => host)).size
   const count = changes.length === 0 ? '' : `${countText(changes.length, 'change')} on ${countText(hosts, 'host')}. `
   const toRun = namesCommands ? ['To apply it, run:', ...commands.map(({ line }) => `  ${line}`)] : []
-  return [...controllerLines, ...lines, `${count}${restartsText(changes)}`, ...toRun].join('\n')
+  return [...fitted(controllerLines), ...lines, ...fitted([`${count}${restartsText(changes)}`, ...toRun])].join('\n')
 }
 
 /**
- * Like `planText`, but without the contents of new files: on empty hosts, they fill hundreds of lines and hide the
- * steps.
+ * Like `planText`, but without the list and the contents of new files, and without the unchanged lines of diffs: on
+ * empty hosts, they fill hundreds of lines and hide the steps.
  */
-export function briefPlanText(plan: Plan, colors: Colors): string {
+export function briefPlanText(plan: Plan, colors: Colors, columns = Infinity): string {
   const commands = plan.commands.map((command) => ({
     ...command,
-    waves: command.waves.map((wave) => wave.map((change) => ({ ...change, diff: withoutNewFiles(change.diff) }))),
+    waves: command.waves.map((wave) => wave.map(briefChange)),
   }))
   const changes = plan.commands.flatMap(({ waves }) => waves.flat())
   const hidesFiles = changes.some(({ diff = '' }) => diff !== (withoutNewFiles(diff) ?? ''))
   const hint = hidesFiles ? `\n${colors.dim('With --verbose, the plan also shows the contents of new files.')}` : ''
-  return planText({ ...plan, commands }, colors) + hint
+  return planText({ ...plan, commands }, colors, columns) + hint
+}
+
+function briefChange({ why, diff, ...change }: PlannedChange): PlannedChange {
+  const reasons = why.split(', ').filter((reason) => !/^\/\S+ missing$/.test(reason))
+  const ofChangedFiles = withoutNewFiles(diff)
+  return { ...change, why: reasons.join(', '), diff: ofChangedFiles && withoutContext(ofChangedFiles) }
 }
 
 /** The order of a second round is not known, as it depends on who takes over from the leader in the first. */
@@ -96,7 +104,7 @@ function heading(same: readonly PlannedChange[], colors: Colors): string[] {
   const { what, why, takesDown } = first
   const hosts = same.map(({ host }) => colors.cyan(cleanLine(host))).join(', ')
   const restarts = takesDown === undefined ? '' : colors.yellow(` (restarts ${takesDown})`)
-  return [`  ${hosts}: ${cleanLine(what)}${restarts}`, `    ${colors.dim(cleanLine(why))}`]
+  return [`  ${hosts}: ${cleanLine(what)}${restarts}`, ...(why === '' ? [] : [`    ${colors.dim(cleanLine(why))}`])]
 }
 
 /** The format for `--json`. */

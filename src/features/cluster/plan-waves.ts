@@ -5,6 +5,7 @@ import { refuse } from '#engine/refuse.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { contextOf, type Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { planJson, planText, type Plan, type PlanJson } from './plan-text.ts'
 
@@ -37,6 +38,7 @@ export async function answerPlan(
 ): Promise<void> {
   const json: PlanJson = { ...planJson(cluster.name, plan), ...(notChecked.length > 0 && { notChecked }) }
   if (options.json === true) return answer(`${jsonText(json)}\n`)
-  answer(`${textOf(plan, await loadColorsFor('stdout'))}\n`)
-  for (const what of notChecked) answer(`Not checked: ${what}.\n`)
+  const columns = columnsOf(process.stdout)
+  answer(`${textOf(plan, await loadColorsFor('stdout'), columns)}\n`)
+  for (const what of notChecked) answer(`${fit(`Not checked: ${what}.`, columns)}\n`)
 }

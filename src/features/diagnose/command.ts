@@ -5,6 +5,7 @@ import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { withSession } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { collect, type Period } from './collect/collect.ts'
 import { conclude, diagnosisExitCode } from './conclude.ts'
@@ -60,6 +61,6 @@ async function report(recording: Recording, { json }: CommonOptions, print: (tex
     colors: await loadColorsFor('stdout'),
     ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
   }
-  print(`${json === true ? jsonText(diagnosis) : diagnosisText(diagnosis, view)}\n`)
+  print(`${json === true ? jsonText(diagnosis) : fit(diagnosisText(diagnosis, view), columnsOf(process.stdout))}\n`)
   return diagnosisExitCode(diagnosis, recording)
 }

@@ -1,3 +1,4 @@
+import { quoteIfNeeded } from '#base/quote.ts'
 import { commandTraits } from '#engine/command-traits.ts'
 
 /**
@@ -24,7 +25,7 @@ export function commandLine(command: string, args: readonly string[]): string {
   }
   const words = beforeDashes
     .filter((word, index) => !commonOption.test(word) && !['-i', '--inventory'].includes(beforeDashes[index - 1] ?? ''))
-    .map((word) => (isPlain(word) ? word : hidden))
+    .map((word, index, all) => (isPlain(word) ? word : isReason(word, all[index - 1]) ? quoteIfNeeded(word) : hidden))
   const line = [...words, ...(end < args.length ? [hidden] : [])].join(' ')
   return line.length > longest ? `${line.slice(0, longest)}${hidden}` : line
 }
@@ -33,6 +34,11 @@ const hidden = '…'
 const longest = 200
 /** Options that are left out of the history, because they say nothing about the change. */
 const commonOption = /^(-i.*|--inventory(=.*)?|--json|-[vy]+|--verbose|--yes|--accept-new-host-keys)$/
+
+/** The reason of a hold is no secret: the hosts store it, and `status` shows it. */
+function isReason(word: string, previous: string | undefined): boolean {
+  return (previous === '--hold' || word.startsWith('--hold=')) && !/[\p{C}\p{Zl}\p{Zp}]/u.test(word)
+}
 
 function isPlain(word: string): boolean {
   return /^(--[\w-]+=)?[\w.,:/+[\]-]+$/.test(word) && !word.includes('://')

@@ -6,10 +6,10 @@ import { scriptFailure } from '#engine/script-failure.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { contextOf, withSession, type Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
-import { table } from '#ui/table.ts'
-import { cleanLine } from '#ui/text.ts'
+import { columnsOf } from '#ui/fit.ts'
 import { accessPath, historyPath, type HistoryEntry } from './entry.ts'
 import { mergeHistories } from './merge.ts'
+import { entriesText } from './text.ts'
 
 /** The output of `history --json`. */
 export interface HistoryJson {
@@ -69,45 +69,7 @@ async function historyText({ entries, unread }: HistoryJson): Promise<string> {
   if (entries.length === 0 && unread.length > 0)
     return `The history on ${unread.join(', ')} is unknown. The other hosts have recorded no change.`
   if (entries.length === 0) return 'The hosts have recorded no change yet.'
-  const colors = await loadColorsFor('stdout')
-  const styles = {
-    paused: colors.yellow,
-    running: colors.yellow,
-    begun: colors.yellow,
-    failed: colors.red,
-    interrupted: colors.red,
-  }
-  const columns = ['TIME (UTC)', 'ADMINISTRATOR', 'CONTROLLER', 'RESULT', 'VERSION', 'COMMAND']
-  const rows = entries.map(({ time, administrator, controller, result, version, command }) => [
-    time.slice(0, 19).replace('T', ' '),
-    administrator,
-    controller,
-    result === 'done' ? result : { text: result, style: styles[result] },
-    version,
-    command,
-  ])
-  const [head = '', ...lines] = table(
-    columns.map((title) => ({ title })),
-    rows,
-    { colors },
-  ).split('\n')
-  const body = entries.flatMap((entry, index) => [
-    lines[index] ?? '',
-    ...detailsOf(entry).map((detail) => colors.dim(`  ${cleanLine(detail, 4000)}`)),
-  ])
-  return [head, ...body].join('\n')
-}
-
-function detailsOf({ sshKeys = [], git, ciJob, changedKeys }: HistoryEntry): string[] {
-  const origin = [
-    ...sshKeys.map((key) => `key ${key}`),
-    ...(git === undefined ? [] : [`commit ${git.commit.slice(0, 12)}${git.modified ? ', modified' : ''}`]),
-    ...(ciJob === undefined ? [] : [`job ${ciJob}`]),
-  ]
-  return [
-    ...(origin.length === 0 ? [] : [origin.join('; ')]),
-    ...(changedKeys === undefined ? [] : [`changed: ${changedKeys.join(', ')}`]),
-  ]
+  return entriesText(entries, await loadColorsFor('stdout'), columnsOf(process.stdout))
 }
 
 const readHistory = shellFile(import.meta.url, './read-history.sh')

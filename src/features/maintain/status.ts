@@ -101,7 +101,7 @@ const neverMaintained: MaintenanceStatus = { lastRun: null, schedule: null, life
 
 const results: Record<LastRun['result'], string> = {
   done: 'done',
-  attention: 'something needed a person',
+  attention: 'found problems',
   locked: 'gave way to another run',
   failed: 'failed',
 }

@@ -3,6 +3,7 @@ import { withoutPartitionsAdvice } from '#observe/partitions.ts'
 import { machineContext } from '#session/machines.ts'
 import { withSession } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { withDataComparison, type StatusOptions } from './deep.ts'
 import { statusOf } from './evaluate.ts'
@@ -21,7 +22,8 @@ export function status(options: StatusOptions): Promise<ExitCode> {
     if (options.json === true) session.answer(`${jsonText(observed)}\n`)
     else {
       const colors = await loadColorsFor('stdout')
-      session.answer(`${statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)}\n`)
+      const text = statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)
+      session.answer(`${fit(text, columnsOf(stdout))}\n`)
     }
     return observed.exitCode
   })

@@ -7,6 +7,7 @@ import { withHostOutput, type HostOutputSession } from '#session/host-output-ses
 import type { CommonOptions } from '#session/options.ts'
 import type { Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { openScreen } from '#ui/screen.ts'
 import { secondsText } from '#ui/units.ts'
@@ -100,7 +101,7 @@ async function openView(
   const colors = await loadColorsFor('stdout')
   const sections = await loadSections()
   const text = (status: ClusterStatus): string =>
-    statusText(status, { colors, columns: stdout.columns ?? 100 }, sections)
+    fit(statusText(status, { colors, columns: stdout.columns ?? 100 }, sections), columnsOf(stdout))
   if (json !== true && verbose !== true && stdout.isTTY && env['TERM'] !== 'dumb') {
     const screen = openScreen(stdout)
     return {

@@ -19,7 +19,7 @@ import { hasV2Content, stopAtV2Content } from './v2-keys.ts'
  */
 export function snapshotStage(minIndex: bigint, steps: readonly EtcdStep[]): EtcdStage {
   return {
-    name: 'every member has a new snapshot of its log',
+    name: 'extra restart before the upgrade (raft snapshot)',
     steps: [stopAtV2Content(minIndex), ...steps],
     waitUntilReached: true,
     desired: withRunningSettings,

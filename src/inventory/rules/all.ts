@@ -92,7 +92,7 @@ export function countWarnings(count: number): string[] {
   if (count > 0 && count % 2 === 0) {
     const survives = count / 2 - 1
     warnings.push(
-      `${count} members survive no more failures (${survives}) than ${count - 1} would: an odd number is better`,
+      `${count} members survive ${survives === 0 ? 'no' : `only ${survives}`} failure${survives > 1 ? 's' : ''}, the same as ${count - 1}: an odd number is better`,
     )
   }
   if (count > 7)

@@ -4,6 +4,7 @@ import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import { listenSockets } from '#inventory/network/listening.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { canonicalIp } from '#pki/sans.ts'
+import { holdsIn } from '../holds.ts'
 import { isHealthy, isLeader, memberList, memberOfNode, voters } from '../members.ts'
 import { reached, type ObservedState, type ObservedPeerPort, type ReachedHost } from '../state.ts'
 import { hasConnectionTo } from './peer-connections.ts'
@@ -52,10 +53,13 @@ export function failedLinks(cluster: Cluster, observed: ObservedState): FailedLi
 /** Returns the voters, each with the members that it cannot reach (`cutFrom`), and whether it is the leader. */
 export function linkedVoters(cluster: Cluster, observed: ObservedState): Voter[] {
   const failed = failedLinks(cluster, observed)
-  return voters(cluster, observed).map((voter) => {
+  const all = voters(cluster, observed)
+  const holds = all.every(({ health }) => health === 'healthy') ? undefined : holdsIn(cluster, observed)
+  return all.map((voter) => {
+    const isHeld = voter.health !== 'healthy' && holds?.has(voter.name) === true
     const hostState = reached(observed, voter.name)
     const cutFrom = failed.filter(({ from }) => from === voter.name).map(({ to }) => to)
-    return { ...voter, cutFrom, leads: hostState !== undefined && isLeader(hostState) }
+    return { ...voter, cutFrom, leads: hostState !== undefined && isLeader(hostState), ...(isHeld && { isHeld }) }
   })
 }
 

@@ -16,12 +16,12 @@ export function checkStartQuorum(cluster: Cluster, observed: ObservedState, targ
   const needed = quorumOf(all.length - Number(all.some(({ name }) => mayLackVote(name, observed))))
   if (running.length + started.length >= needed) return []
   const absent = cluster.nodes.filter(({ name }) => reached(observed, name) === undefined).map(({ name }) => name)
-  const others = absent.length === 0 ? '' : ` (not reached: ${absent.join(', ')})`
+  const others = absent.length === 0 ? '' : `; ${absent.join(', ')} cannot be reached`
   return refusal({
     code: 'too-few-to-start',
     message: 'too few members would run for a quorum: they would wait for the others',
     tried: `start ${[...targets].join(', ')}`,
-    answered: `${all.length} voters, quorum ${needed}, running ${running.length}, to be started ${started.length}${others}`,
+    answered: `${running.length + started.length} of ${all.length} voters would run, but the quorum is ${needed}${others}`,
     next: [
       `run at least ${needed} members together: ${suggest`start`}, or --on with more nodes`,
       ...(absent.length === 0 ? [] : ['repair the hosts that cannot be reached']),

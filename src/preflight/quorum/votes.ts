@@ -111,7 +111,7 @@ const refusalTexts: Record<Because, (name: string) => Headline & { next: string 
   'quorum-would-be-lost': (name) => ({
     code: 'quorum-at-risk',
     message: `stopping ${name} would lose quorum`,
-    next: `repair the members that are down first: ${suggest`status`} lists them`,
+    next: `bring back the members that are down or held first: ${suggest`status`} shows how`,
   }),
   'links-are-down': (name) => ({
     code: 'quorum-at-risk',

@@ -49,7 +49,8 @@ export interface TaskProgress extends Since {
 /** A message below the steps, with its lines of advice (`next`). */
 export interface Remark {
   kind: 'warning' | 'note' | 'pause'
-  text: string
+  host: string | undefined
+  message: string
   next: string[]
 }
 

@@ -1,6 +1,7 @@
 import type { RunEvent } from '#engine/events.ts'
 import type { Colors } from '../colors.ts'
 import { diffLines, diffPrinter } from '../diff.ts'
+import { fit } from '../fit.ts'
 import { endsWithSummary, showsDiffs } from '../phrases.ts'
 import type { Renderer } from '../renderer.ts'
 import { summaryLines } from '../summary.ts'
@@ -36,6 +37,10 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
   /** `isLast` is true for the final form of a block, which is printed for good. */
   function render(shownBlock: Block, isLast: boolean): string[] {
     return view(shownBlock, { columns: stream.columns, rows: stream.rows, nowMs: Date.now(), colors, isLast })
+  }
+
+  function fitted(line: string): string {
+    return fit(line, stream.columns)
   }
 
   /** Waits for earlier output, hides the live view during `work`, and shows it again. */
@@ -79,15 +84,17 @@ export function terminalRenderer({ stream, other, colors }: Terminal): Renderer 
       case 'run-end':
         hasRunEnded = true
         finishBlock(newBlock(nowMs))
-        return print(endsWithSummary(command) ? ['', ...summaryLines(event.exitCode, event.summary, colors)] : [])
+        return print(
+          endsWithSummary(command) ? ['', ...summaryLines(event.exitCode, event.summary, colors).map(fitted)] : [],
+        )
       case 'change-begin':
         updateBlock(block, event, nowMs)
         if (event.diff === undefined || !showsDiffs(command)) return
         return print([`${colors.bold(cleanLine(event.host))} ${cleanLine(event.what)}`, ...printDiffs([event]), ''])
       case 'note':
-        if (event.lines !== undefined) return print([cleanLine(event.message), ...event.lines.map(clean), ''])
+        if (event.lines !== undefined) return print([fitted(cleanLine(event.message)), ...event.lines.map(clean), ''])
         if (event.diff === undefined) return updateBlock(block, event, nowMs)
-        return print([cleanLine(event.message), ...diffLines(event.diff, colors, maxDiffLines), ''])
+        return print([fitted(cleanLine(event.message)), ...diffLines(event.diff, colors, maxDiffLines), ''])
       default:
         updateBlock(block, event, nowMs)
     }

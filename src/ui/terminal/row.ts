@@ -98,12 +98,19 @@ function fitPieces(pieces: readonly RowPiece[], room: number, colors: Colors): {
   let text = ''
   let used = 0
   for (const piece of pieces) {
-    const fitting = { ...piece, text: truncate(piece.text, room - used) }
+    const fitting = { ...piece, text: cutAfterWord(piece.text, room - used) }
     text += styled(fitting, colors)
     used += widthOf(fitting.text)
     if (fitting.text !== piece.text) break
   }
   return { text, used }
+}
+
+/** Cuts inside a word only if that is the first one. */
+function cutAfterWord(text: string, max: number): string {
+  const cut = truncate(text, max)
+  const endsWord = cut === text || text[cut.length - 1] === ' '
+  return endsWord || cut.lastIndexOf(' ') <= 0 ? cut : `${cut.slice(0, cut.lastIndexOf(' ') + 1)}…`
 }
 
 function styled({ text, style }: RowPiece, colors: Colors): string {

@@ -20,11 +20,13 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
     case 'observe-end':
       return endObservation(block, event.hosts, nowMs)
     case 'task-begin':
-      block.lines.push(line('task', event.id, event.what, nowMs))
+      // Several hosts may need the same task at once, such as a download.
+      if (!block.lines.some(({ id, outcome }) => id === event.id && outcome === 'running'))
+        block.lines.push(line('task', event.id, event.what, nowMs))
       return
     case 'task-end': {
       const task = block.lines.findLast(({ kind, id }) => kind === 'task' && id === event.id)
-      return endLine(task, event.outcome, nowMs)
+      return endLine(task, task?.outcome === 'failed' ? 'failed' : event.outcome, nowMs)
     }
     case 'wave':
       if (event.changes.length > 0) block.lines.push(wave(event, nowMs))
@@ -34,20 +36,19 @@ export function updateBlock(block: Block, event: RunEvent, nowMs: number): void 
       return updateChange(block, event, nowMs)
     case 'progress':
       return updateProgress(block, event, nowMs)
-    case 'warning': {
-      const hostPrefix = event.host === undefined ? '' : `${event.host}: `
+    case 'warning':
       block.remarks.push({
         kind: 'warning',
-        text: `${hostPrefix}${event.message}`,
+        host: event.host,
+        message: event.message,
         next: event.task === undefined ? (event.next ?? []) : [],
       })
       return
-    }
     case 'note':
-      block.remarks.push({ kind: 'note', text: event.message, next: [] })
+      block.remarks.push({ kind: 'note', host: undefined, message: event.message, next: [] })
       return
     case 'pause':
-      block.remarks.push({ kind: 'pause', text: phraseOf(event) ?? '', next: [] })
+      block.remarks.push({ kind: 'pause', host: undefined, message: phraseOf(event) ?? '', next: [] })
       return
     default:
   }
@@ -120,9 +121,8 @@ function endObservation(block: Block, hosts: { host: string; reached: boolean }[
   if (observation === undefined) return
   const unreached = hosts.filter(({ reached }) => !reached).map(({ host }) => host)
   const isFirst = block.stage === undefined && block.lines[0] === observation
-  observation.title = 'Hosts read'
-  observation.detail =
-    unreached.length === 0 ? hosts.map(({ host }) => host).join(', ') : `not reached: ${unreached.join(', ')}`
+  observation.title = unreached.length === 0 ? 'Hosts read' : 'Could not read'
+  observation.detail = (unreached.length === 0 ? hosts.map(({ host }) => host) : unreached).join(', ')
   endLine(observation, unreached.length === 0 ? 'done' : 'partial', nowMs)
   const isKept = unreached.length === 0 ? isFirst : unreached.some((host) => !block.lost.has(host))
   for (const { host, reached } of hosts)

@@ -1,5 +1,7 @@
 import { suggestionsIn } from '#base/suggest.ts'
-import { adviceLines, pad, remarkLine, widthOf, wrap } from '../text.ts'
+import { withoutRepeats } from '../findings.ts'
+import { fit, wrapMessage } from '../fit.ts'
+import { adviceLines, pad, remarkLine, widthOf } from '../text.ts'
 import { estimatedMsLeft } from '../time-left.ts'
 import { countText, amountText, durationText, secondsText } from '../units.ts'
 import type { Block, TaskLine, Row, Remark, TaskProgress } from './block.ts'
@@ -23,7 +25,9 @@ export function view(block: Block, screen: ScreenContext): string[] {
     block.stage === undefined
       ? (screen.isLast ? withTasksJoined(block.lines) : block.lines).flatMap((line) => lineRows(line, 0, draw))
       : stageRows(block, draw)
-  const remarks = block.remarks.flatMap((remark) => remarkRows(remark, block.stage === undefined ? 0 : 1, draw))
+  const remarks = withoutRepeats(block.remarks, ({ kind }) => kind).flatMap((remark) =>
+    remarkRows(remark, block.stage === undefined ? 0 : 1, draw),
+  )
   const all = [...body, ...remarks]
   return screen.isLast ? all : fitHeight(all, screen.rows - 1, draw)
 }
@@ -38,7 +42,7 @@ function withTasksJoined(lines: readonly TaskLine[]): readonly TaskLine[] {
   const { progress: _, ...joined } = {
     ...last,
     startedAtMs: first.startedAtMs ?? 0,
-    title: tasks.map(({ title }) => title).join(', '),
+    title: [...new Set(tasks.map(({ title }) => title))].join(', '),
   }
   return lines.flatMap((line) => (line === last ? [joined] : succeeded.includes(line) ? [] : [line]))
 }
@@ -107,8 +111,8 @@ function fitHeight(lines: string[], height: number, draw: Draw): string[] {
 }
 
 /**
- * Wraps a remark instead of cutting it, as the user must read it in full. Its advice (`next`) is wrapped only in the
- * live view, so that commands can be pasted from the final output.
+ * Wraps a remark instead of cutting it, as the user must read it in full. Only the live view cuts a command that is
+ * longer than a line. It can be pasted from the final output.
  */
 function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
   const signs: Record<Remark['kind'], RowPiece> = {
@@ -118,22 +122,27 @@ function remarkRows(remark: Remark, indent: number, draw: Draw): string[] {
   }
   // Each level of indentation takes two columns, and so does the sign with its space.
   const room = draw.width - indent * 2 - 2
-  const { kind, text, next } = widthOf(remark.text) > room ? withCommandApart(remark) : remark
+  const whole = {
+    text: remark.host === undefined ? remark.message : `${remark.host}: ${remark.message}`,
+    next: remark.next,
+  }
+  const { text, next } = widthOf(whole.text) > room ? withCommandApart(whole) : whole
   const rows = [text, ...(draw.isLast ? [] : next)]
-    .flatMap((part) => wrap(remarkLine(part), room))
+    .flatMap((part) => wrapMessage(remarkLine(part), room))
     .map((part, index) => {
       // In the final output, a path that is longer than a line must not be truncated.
       const widened = { ...draw, width: draw.width + (draw.isLast ? Math.max(0, widthOf(part) - room) : 0) }
-      return row(indent, [index === 0 ? signs[kind] : { text: ' ' }, piece(part)], undefined, widened)
+      return row(indent, [index === 0 ? signs[remark.kind] : { text: ' ' }, piece(part)], undefined, widened)
     })
-  return [...rows, ...adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)]
+  const advice = adviceLines(draw.isLast ? next : []).map((line) => `${'  '.repeat(indent + 1)}${line}`)
+  return [...rows, ...advice.flatMap((line) => fit(line, draw.columns).split('\n'))]
 }
 
 /** Moves a command from the end of the text to the advice, as a wrapped command cannot be pasted. */
-function withCommandApart(remark: Remark): Remark {
+function withCommandApart(remark: { text: string; next: string[] }): typeof remark {
   const last = suggestionsIn(remark.text).at(-1)
   if (last === undefined || last.at === 0 || !remark.text.endsWith(last.line)) return remark
-  return { ...remark, text: remark.text.slice(0, last.at).trimEnd(), next: [last.line, ...remark.next] }
+  return { text: remark.text.slice(0, last.at).trimEnd(), next: [last.line, ...remark.next] }
 }
 
 function progressPieces({ progress, outcome }: TaskLine | Row, draw: Draw): RowPiece[] {

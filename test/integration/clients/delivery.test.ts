@@ -148,7 +148,7 @@ describe('tls enable and a CA rotation', () => {
       await hostOutput('node4', 'touch /run/broken')
       const paused = await rotate()
       expect(summaryOf(paused).pausedAfter).toBe('members trust the old and the new CA')
-      expect(notesOf(paused)).toContain('the pause is needed: a delivery has failed')
+      expect(notesOf(paused)).toContain('the rotation pauses: a delivery has failed')
       await hostOutput('node4', 'rm /run/broken')
       await expectDone(rotate('--abort'))
       await expectDelivered()

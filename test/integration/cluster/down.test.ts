@@ -104,7 +104,7 @@ describe('one member', () => {
     const before = await footprints(['node1'])
     const run = await site.run('restart')
     expect(run.code).toBe(3)
-    expect(problemText(run)).toMatch(/1 voter, quorum 1, healthy 1: without node1 0 would be left/)
+    expect(problemText(run)).toMatch(/stopping node1 would leave 0 of 1 voter, but the quorum is 1/)
     expect(problemText(run)).toMatch(/--allow-downtime/)
     expect(await footprints(['node1'])).toEqual(before)
     await expectDone(site.run(['restart', '--allow-downtime']))

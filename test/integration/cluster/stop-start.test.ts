@@ -44,7 +44,7 @@ test('stop is refused without a terminal, as the question needs an answer', asyn
   const before = await footprints(hosts)
   const run = await site.run('stop', { input: 'y\n' })
   expect(run.code, run.stdout).toBe(3)
-  expect(problemText(run)).toMatch(/3 voters, quorum 2, healthy 3: 0 would be left/)
+  expect(problemText(run)).toMatch(/3 of 3 voters are healthy/)
   expect(problemText(run)).toMatch(/--yes/)
   expect(await footprints(hosts)).toEqual(before)
 })
@@ -66,7 +66,7 @@ test('stop and start can be repeated, and the data is still there', { timeout: 1
   for (const command of ['start', 'up']) {
     const alone = await site.run([command, '--on', 'node1'])
     expect(alone.code, alone.stdout).toBe(3)
-    expect(problemText(alone)).toMatch(/3 voters, quorum 2, running 0, to be started 1/)
+    expect(problemText(alone)).toMatch(/1 of 3 voters would run, but the quorum is 2/)
   }
   expect(await states()).toEqual([resting, resting, resting])
 
@@ -89,7 +89,7 @@ test(
   async () => {
     const both = await site.run(['stop', '--on', 'node2,node3', '--yes'])
     expect(both.code, both.stdout).toBe(3)
-    expect(problemText(both)).toMatch(/3 voters, quorum 2, healthy 3: without node2 and node3 1 would be left/)
+    expect(problemText(both)).toMatch(/stopping node2, node3 would leave 1 of 3 voters, but the quorum is 2/)
     expect(await states()).toEqual([running, running, running])
     const stop = await site.run(['stop', '--on', 'node3'])
     expect(stop.code, stop.stdout + stop.stderr).toBe(0)
@@ -97,7 +97,7 @@ test(
     expect(await states()).toEqual([running, running, resting])
     const second = await site.run(['stop', '--on', 'node2'])
     expect(second.code, second.stdout).toBe(3)
-    expect(problemText(second)).toMatch(/3 voters, quorum 2, healthy 2 \(down: node3\): without node2 1 would be left/)
+    expect(problemText(second)).toMatch(/node3 is down; stopping node2 would leave 1 of 3 voters, but the quorum is 2/)
     expect(problemText(second)).toMatch(/--allow-downtime/)
     expect(await states()).toEqual([running, running, resting])
     const allowed = await site.run(['stop', '--on', 'node2', '--allow-downtime'])
@@ -171,7 +171,7 @@ describe('with an outdated inventory', () => {
   const entry = `node3: { address: '${labHost('node3').address}' }`
 
   test.each([
-    ['stop', /2 voters|3 voters, quorum 2/, '--allow-downtime'],
+    ['stop', /of 3 voters, but the quorum is 2/, '--allow-downtime'],
     ['down', /node3 .* would keep running without quorum/, '--without node3'],
   ])('%s --yes is refused if the inventory lacks a member', { timeout: 60_000 }, async (name, fate, flag) => {
     const before = await footprints(hosts)

@@ -23,7 +23,7 @@ export function emergencies(site: Site, reader: Reader): Record<string, Followed
           shows: {
             name: 'recover',
             answers: ['y', 'prod'],
-            keep: /^(· (found|source|the cluster serves)|⚠ (writes that|the last writes will)|Have you|recover ends|Type |Left for)/,
+            keep: /^(· (found|source|the cluster serves)|⚠ (writes that|the last writes will)|Have you|recover replaces|Type |Left for)/,
           },
         },
         'etcd-deploy space --reclaim': {

@@ -73,7 +73,7 @@ describe.runIf(canGetApiserver)('the example that keeps a Secret renewed', { tim
     await kubectl(`patch deployment apisix -p '{"spec":{"replicas":1,"progressDeadlineSeconds":5}}'`)
     const paused = await site.run(['rotate-certs', '--ca', '--no-snapshot', '--yes'], { timeoutMs: 250_000 })
     expect(eventText(paused)).toContain('exceeded its progress deadline')
-    expect(notesOf(paused)).toContain('the pause is needed')
+    expect(notesOf(paused)).toContain('the rotation pauses')
     expect((await openSiteStore(site)).trusted).toEqual([1, 2])
 
     await kubectl(`patch deployment apisix -p '{"spec":{"replicas":0,"progressDeadlineSeconds":600}}'`)

@@ -133,7 +133,7 @@ test('the source and the loss stand directly above each question, and the tasks 
   const file = await saveEarly(site)
   await put('node1', 'late')
   const restore = await atQuestion(site, `snapshot restore --replace ${file}`, 'to continue:')
-  expect(linesAbove(restore, 'The restore ends')).toMatch(
+  expect(linesAbove(restore, 'The restore replaces')).toMatch(
     /will be lost[^]*keys that are lost: 1[^]*source: .*early\.db[^]*do first: /,
   )
   restore.type('no')
@@ -145,7 +145,7 @@ test('the source and the loss stand directly above each question, and the tasks 
   expect(linesAbove(terminal, 'Have you')).toMatch(/will be lost[^]*source: .*node1[^]*do first: .*cannot start again/)
   terminal.type('y')
   await expect.poll(() => terminal.screen(), { timeout: 60_000 }).toContain('to continue:')
-  expect(linesAbove(terminal, 'recover ends')).toMatch(/will be lost[^]*source: .*node1.*$/)
+  expect(linesAbove(terminal, 'recover replaces')).toMatch(/will be lost[^]*source: .*node1.*$/)
   terminal.type(site.inventory.cluster)
   expect(await terminal.ended, terminal.screen()).toBe(0)
   expect(terminal.screen().trimEnd()).toMatch(

@@ -258,7 +258,7 @@ describe('a cluster', () => {
     expect(status.quorum).toMatchObject({ voters: 3, needed: 2 })
     expect(status.quorum.survives).toBeLessThan(0)
     expect([of('node2').health, of('node3').health]).toEqual(['stopped', 'stopped'])
-    expect(await table()).toMatch(/^✖ test: quorum is lost: 2 of 3 needed/)
+    expect(await table()).toMatch(/^✖ test: quorum is lost: only node1 runs, and 2 of 3 must$/m)
     expect((await site.run('up')).code).toBe(0)
     await until(allWell, 20)
   })

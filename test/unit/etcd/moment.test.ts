@@ -103,5 +103,7 @@ test('a time stands for the last revision that is known to be earlier', () => {
   expect(markBefore(marks, now - 1)).toBeUndefined()
   expect(markBefore(marks, now + 90_000)).toMatchObject({ revision: 9, isExact: true })
   const mark = markBefore(marks, now + 150_000)
-  expect(mark && markText(mark, now + 150_000)).toMatch(/is 9, which may be up to 30 s earlier$/)
+  expect(mark && markText(mark, now + 150_000)).toMatch(
+    /^using revision 9, the state at .*:02:00 .* the 30 s until the given time$/,
+  )
 })

@@ -28,7 +28,8 @@ test.each([
 
 test('the arithmetic names the link', () => {
   expect(mayTakeDown('a', votersOf('abc', 'cb'))).toMatchObject({
-    arithmetic: '3 voters, quorum 2, healthy 3 (no link between b and c): without a at most 1 could vote together',
+    arithmetic:
+      'there is no link between b and c; stopping a would leave at most 1 of 3 voters that reach each other, but the quorum is 2',
   })
 })
 

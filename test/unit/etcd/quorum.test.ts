@@ -82,7 +82,7 @@ describe('the quorum check', () => {
   test('explains the arithmetic', () => {
     expect(mayTakeDown('node1', three('healthy', 'healthy', 'down'))).toEqual({
       kind: 'refused',
-      arithmetic: '3 voters, quorum 2, healthy 2 (down: node3): without node1 1 would be left',
+      arithmetic: 'node3 is down; stopping node1 would leave 1 of 3 voters, but the quorum is 2',
       because: 'quorum-would-be-lost',
     })
   })

@@ -5,6 +5,7 @@ import { findingsOf } from '#features/maintain/findings.ts'
 import { loadSections } from '#features/status/sections.ts'
 import { holdsIn, withoutHeld, type Hold } from '#observe/holds.ts'
 import { reached, type ObservedHost, type ObservedState } from '#observe/state.ts'
+import { guard } from '#preflight/quorum/restart.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
 import { copyHolds, withHold } from '#steps/holds.ts'
 import { stopInTurn } from '#steps/stop.ts'
@@ -95,6 +96,11 @@ describe.each([
     expect(text).not.toMatch(/member (remove|replace)|do not come back/)
     expect(metricsText([status])).toMatch(/^etcd_deploy_member_held\{.*member="node3",member_id="c3"\} 1$/m)
     expect(findings).toEqual([])
+  })
+
+  test('the refusal to stop another member says that it is held', () => {
+    const stop = { host: 'node1', what: 'restart the member', why: 'requested', takesDown: 'node1' }
+    expect(guard(three, stop, statusWith().observed)?.error.answered).toMatch(/^node3 is held; stopping node1/)
   })
 
   test('the failure of another member is not hidden, and the advice starts enough members', () => {

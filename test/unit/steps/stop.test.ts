@@ -54,9 +54,7 @@ describe('a stop of the whole cluster', () => {
   })
 
   test('shows the quorum arithmetic in its question', () => {
-    expect(arithmeticOfAll(of, observed({ node3: stopped(of, 'node3') }))).toBe(
-      '3 voters, quorum 2, healthy 2: 0 would be left',
-    )
+    expect(arithmeticOfAll(of, observed({ node3: stopped(of, 'node3') }))).toBe('2 of 3 voters are healthy')
   })
 })
 
@@ -81,7 +79,7 @@ describe('a stop of some members', () => {
       allowable: true,
       error: {
         exitCode: 3,
-        answered: '3 voters, quorum 2, healthy 2 (down: node1): without node2 1 would be left',
+        answered: 'node1 is down; stopping node2 would leave 1 of 3 voters, but the quorum is 2',
       },
     })
   })
@@ -148,7 +146,7 @@ describe('start', () => {
   test('refuses one of three members with the quorum arithmetic, because it would wait forever', () => {
     expect(errorsOf(checkStartQuorum(of, none, new Set(['node1'])))[0]).toMatchObject({
       exitCode: 3,
-      answered: '3 voters, quorum 2, running 0, to be started 1',
+      answered: '1 of 3 voters would run, but the quorum is 2',
     })
     expect(errorsOf(checkStartQuorum(of, none, new Set(['node1', 'node2'])))[0]).toBeUndefined()
     expect(errorsOf(checkStartQuorum(of, none, all))[0]).toBeUndefined()
@@ -170,7 +168,7 @@ describe('start', () => {
   test('does not count unreachable hosts', () => {
     const lost = { hosts: new Map([...none.hosts, ['node2', away] as const, ['node3', away] as const]) }
     expect(errorsOf(checkStartQuorum(of, lost, all))[0]?.answered).toMatch(
-      /to be started 1 \(not reached: node2, node3\)$/,
+      /^1 of 3 voters would run.*; node2, node3 cannot be reached$/,
     )
   })
 

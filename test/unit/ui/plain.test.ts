@@ -48,9 +48,9 @@ test('every event is one line with its time', () => {
   ])
   expect(lines).toEqual([
     `2026-03-01T12:00:00Z up prod: etcd ${usualRelease}, 1 host: node1`,
-    '2026-03-01T12:00:00Z node1: write unit (differs), takes node1 down temporarily',
+    '2026-03-01T12:00:00Z node1: write unit (differs), takes node1 down',
     '2026-03-01T12:00:00Z node1: write unit: failed after 1.2 s: disk full',
-    '2026-03-01T12:00:00Z read 1 host, not reached: node2',
+    '2026-03-01T12:00:00Z could not read node2',
     '2026-03-01T12:00:00Z warning: node1: clock is ahead',
     '    Start chrony.',
   ])
@@ -248,7 +248,7 @@ test('a change that stops a member has one line, at its beginning', () => {
     { type: 'progress', ...change, state: 'stopping' },
     { type: 'change-end', ...change, outcome: 'done', durationMs: 900 },
   ])
-  expect(withoutTime(lines)).toEqual(['node1: restart (a setting differs), takes node1 down temporarily'])
+  expect(withoutTime(lines)).toEqual(['node1: restart (a setting differs), takes node1 down'])
 })
 
 test('a log shows what a slow change or a slow reading waits for', () => {

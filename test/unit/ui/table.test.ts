@@ -42,3 +42,12 @@ test('on a narrow terminal, the rows are listed as records', () => {
     ].join('\n'),
   )
 })
+
+test('a narrow terminal leaves out as few optional columns as it must, and shows a common value once', () => {
+  const wide = [{ title: 'NAME' }, { title: 'HOST', optional: 2 }, { title: 'CLUSTER', optional: 1 }, { title: 'KEYS' }]
+  const rows = ['a', 'b'].map((host) => ['one', host, 'prod', '7'])
+  const lines = (maxWidth: number) => table(wide, rows, { colors: noColors, maxWidth }).split('\n')
+  expect(lines(25)[0]).toBe('NAME  HOST  CLUSTER  KEYS')
+  expect(lines(24)).toEqual(['NAME  HOST  KEYS', 'one   a     7', 'one   b     7', 'in all rows: CLUSTER prod'])
+  expect(lines(10).at(-1)).toBe('a wider terminal also shows HOST')
+})

@@ -38,7 +38,7 @@ export async function deliverAtPause(
   const message =
     reasons.length === 0
       ? 'no pause is needed: every client has its new files and was reloaded'
-      : `the pause is needed: ${reasons.join('; ')}`
+      : `the rotation pauses: ${reasons.join('; ')}`
   emit({ type: 'note', message })
   return reasons.length === 0
 }
@@ -61,8 +61,11 @@ export function reasonsToPause(
 ): string[] {
   const byHand = clients.flatMap((name) => {
     const delivery = deliveries.find(({ client }) => client === name)
-    if (delivery === undefined) return [`${name} has no deliver`]
-    return delivery.reloadWith === undefined ? [`${name} has no reloadWith`] : []
+    if (delivery === undefined)
+      return [`copy the new files to the client ${name} yourself, as it has no deliver in the inventory`]
+    return delivery.reloadWith === undefined
+      ? [`reload the client ${name} yourself, as it has no reloadWith in the inventory`]
+      : []
   })
   return [
     ...(isDelivered ? [] : ['a delivery has failed']),

@@ -60,7 +60,7 @@ function storedLockMessages({ facts, current: keptLocks, ...decision }: LockDeci
     message: `locks (keys with a short lease) are left out, because ${whyLeftOut}: ${namesText(leftOut)}`,
     next: ['if you need them, stop all clients and add --allow-old-locks'],
   }
-  const message = `locks (keys with a short lease) stay for one more TTL, and are then free even if their holder has not noticed; they stay because ${whyKept}: ${namesText(keptLocks.map(({ key }) => key))}`
+  const message = `locks (keys with a short lease) are kept for one more TTL, and their holders cannot renew them; they are kept because ${whyKept}: ${namesText(keptLocks.map(({ key }) => key))}`
   return [
     ...(leftOut.length > 0 ? [leftOutWarning] : []),
     ...(keptLocks.length > 0 ? [{ type: 'note', message } as const] : []),

@@ -51,7 +51,7 @@ export async function keepCopy(session: Session, { of, to }: Copy): Promise<bool
     const { path, sizeBytes } = currentFile
     emit({
       type: 'note',
-      message: `the cluster is complete, and other commands may run; this run only downloads ${path} from ${host}, where it stays after Ctrl-C`,
+      message: `the restore is finished, and other commands may run; downloading a copy of ${path} from ${host}; Ctrl-C is safe`,
     })
     const remote = { path, sizeBytes, what: `fetch a copy from ${host}`, ...(inode && { addsChecksum: true as const }) }
     await downloadFile(session, hostOf(connections, host), { ...remote, replaces: true }, to)

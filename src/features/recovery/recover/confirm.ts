@@ -137,9 +137,9 @@ async function askToEndCluster({ session, observed, gone }: Situation, consequen
   const { cluster, ask } = session
   const v2 = v2Sentence(v2KeysOf(observed))
   const question = [
-    `recover ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')}.`,
+    `recover replaces the cluster ${cluster.name} with a new one on ${namesOf(cluster.nodes).join(', ')}.`,
     'The old data is renamed, not deleted.',
-    ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
+    ...(gone.length === 0 ? [] : [`The inventory will no longer have ${namesOf(gone).join(', ')}.`]),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
   ]
   warnOfDependents(session, [...observed.hosts.keys()], observed)

@@ -18,6 +18,7 @@ import { recoverName } from '../operation-names.ts'
 import type { Prepared } from '../prepare/ahead.ts'
 import { userProblems } from '../users/settle.ts'
 import { snapshotToUpload } from './data.ts'
+import { namesOf } from './members.ts'
 import { checkStillStopped } from './old-cluster.ts'
 import { applyOldLogs } from './old-logs.ts'
 import { hostsWithFittingFiles } from './older-pki.ts'
@@ -88,7 +89,11 @@ export async function swapAndStart(
     return error
   })
   await session.keptLocks?.end()
-  await deliverOrWarn(session, options)
+  // Dead hosts get no certificates of clients: they leave `deliver.to` with their nodes.
+  const deliveries = session.cluster.deliveries?.filter(
+    ({ machine }) => !namesOf(situation.gone).includes(machine.name),
+  )
+  await deliverOrWarn({ ...session, cluster: { ...session.cluster, ...(deliveries && { deliveries }) } }, options)
   leaveUrgentTasks(session, userWarnings)
   if (writeError !== undefined) throw writeError
   return observed

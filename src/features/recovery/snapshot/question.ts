@@ -62,12 +62,12 @@ export async function askToReplace(
 function questionOf({ session: { cluster }, observed, gone }: Situation): string {
   const v2 = v2Sentence(v2KeysOf(observed))
   return [
-    `The restore ends the cluster ${cluster.name} and forms a new one on ${namesOf(cluster.nodes).join(', ')}.`,
+    `The restore replaces the cluster ${cluster.name} with a new one on ${namesOf(cluster.nodes).join(', ')}.`,
     ...partitionsOf(observed)
       .slice(1)
       .map(({ hosts }) => `The writes that only ${hosts.join(', ')} took as a separate cluster are lost too.`),
     'The old data is renamed, not deleted.',
-    ...(gone.length === 0 ? [] : ['Lost hosts leave the inventory.']),
+    ...(gone.length === 0 ? [] : [`The inventory will no longer have ${namesOf(gone).join(', ')}.`]),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
   ].join(' ')
 }

@@ -4,7 +4,7 @@ import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
 import { cleanLine } from '#ui/text.ts'
 import { countText } from '#ui/units.ts'
-import type { ClusterStatus } from '../model.ts'
+import type { ClusterStatus, Health } from '../model.ts'
 
 /** Describes the cluster in one line: healthy members, problems, and how many more failures it survives. */
 export function headline(status: ClusterStatus, colors: Colors, sections: readonly StatusSection[]): string {
@@ -21,17 +21,30 @@ export function headline(status: ClusterStatus, colors: Colors, sections: readon
   }
   // `survives` is the number of further failures that the cluster tolerates. It is negative without quorum.
   const { healthy, needed, voters, survives } = quorum
-  const unseen = members.filter(({ health }) => health === 'unreachable').length
+  const unseen = members.flatMap(({ name: member, health }) => (health === 'unreachable' ? member : []))
   // Members on unreachable hosts may still vote, unless a reachable member reports that it has lost quorum.
   const isReportedLost = members.some(({ health }) => health === 'unhealthy' || health === 'starting')
-  if (survives < 0 && healthy + unseen >= needed && !isReportedLost)
-    return `${mark} ${name}: ${colors.red(`quorum is unknown: ${needed} of ${voters} needed, ${healthy} healthy, ${unseen} not reached`)}`
-  if (survives < 0)
-    return `${mark} ${name}: ${colors.red(`quorum is lost: ${needed} of ${voters} needed, ${healthy} healthy`)}`
+  if (survives < 0 && healthy + unseen.length >= needed && !isReportedLost)
+    return `${mark} ${name}: ${colors.red(cleanLine(`quorum is unknown: ${unseen.join(', ')} cannot be reached, and ${needed} of ${voters} must run`))}`
+  if (survives < 0) return `${mark} ${name}: ${colors.red(cleanLine(`quorum is lost: ${lossText(status)}`))}`
   const toleranceText =
     survives === 0 ? 'survives no further failure' : `survives ${countText(survives, 'more failure')}`
   return `${mark} ${name}: ${membersText(status, colors)}; ${survives === 0 && voters > 1 ? colors.yellow(toleranceText) : toleranceText}`
 }
+
+/** Without a quorum, members that run are not healthy, so the count of healthy ones would hide them. */
+function lossText({ members, quorum: { healthy, needed, voters } }: ClusterStatus): string {
+  const running = members.filter(({ role, health }) => role !== 'learner' && runningHealths.has(health))
+  const rule = `${needed} of ${voters} must`
+  if (running.length >= needed) return `${running.length} running, but ${healthy} healthy, and ${rule} be`
+  const names = running.map(({ name }) => name).join(', ')
+  const runs = running.length > 1 ? 'run' : 'runs'
+  const isUnsure = members.some(({ health }) => health === 'unreachable')
+  const verb = isUnsure ? `${running.length > 1 ? 'are' : 'is'} known to run` : runs
+  return `${names === '' ? 'no member' : `only ${names}`} ${verb}, and ${rule}`
+}
+
+const runningHealths = new Set<Health>(['healthy', 'alarm', 'unhealthy', 'starting'])
 
 function firstStepAdvice(status: ClusterStatus, sections: readonly StatusSection[]): string {
   const [advice = `run ${suggest`up`}`] = sections.flatMap((section) => section.insteadOfUp?.(status) ?? [])
@@ -44,7 +57,7 @@ function membersText(status: ClusterStatus, colors: Colors): string {
   const learners = members.filter(({ role }) => role === 'learner').length
   const held = members.filter(({ health }) => health === 'held').length
   const isAlarmed = (alarms?.length ?? 0) > 0 || members.some(({ health }) => health === 'alarm')
-  const all = isAlarmed || members.some(({ dataDeleted }) => dataDeleted === true) ? 'all in quorum' : 'all healthy'
+  const all = isAlarmed || nextStartProblems(status).length > 0 ? 'all in quorum' : 'all healthy'
   const counts = [
     countText(voters, learners > 0 ? 'voter' : 'member'),
     healthy === voters ? all : `${healthy} healthy`,
@@ -59,16 +72,13 @@ function membersText(status: ClusterStatus, colors: Colors): string {
 const loginCodes = new Set<unknown>(['root-password-wrong', 'root-password-missing', 'auth-without-certificate'])
 
 /** Lists the problems that the count of healthy voters does not show. */
-function otherProblems({ quorum, members, alarms: all, brokenLinks, warnings }: ClusterStatus): string[] {
+function otherProblems(status: ClusterStatus): string[] {
+  const { quorum, members, alarms: all, brokenLinks, warnings } = status
   const ofMembers = members.flatMap(({ alarms: memberAlarms }) => memberAlarms ?? [])
   const alarms = [...new Set([...ofMembers, ...(all ?? [])].map(({ kind }) => kind))]
   const clusterProblems = alarms.length === 0 ? [] : [`alarm ${alarms.join(', ')}`]
   if (warnings.some(({ code }) => loginCodes.has(code))) clusterProblems.push('etcd-deploy cannot log in')
-  const deleted = members.flatMap(({ name, dataDeleted }) => (dataDeleted === true ? name : []))
-  if (deleted.length > 0)
-    clusterProblems.push(
-      `${deleted.length === members.length ? 'no member could' : `${deleted.join(', ')} could not`} start again (data deleted)`,
-    )
+  clusterProblems.push(...nextStartProblems(status))
   // The headline already shows that a voter is unhealthy, which usually explains the remaining problems.
   if (quorum.healthy < quorum.voters) return clusterProblems
   const others = members.filter(({ health }) => health !== 'healthy' && health !== 'alarm')
@@ -82,5 +92,21 @@ function otherProblems({ quorum, members, alarms: all, brokenLinks, warnings }: 
       ? []
       : [`${countText(unread.length, 'host')} not reached (${unread.map(({ name }) => name).join(', ')})`]),
     ...(brokenLinks.length === 0 ? [] : [`${countText(brokenLinks.length, 'peer link')} down`]),
+  ]
+}
+
+/** Lists the members that serve now, but would not come back as they are after a stop. */
+function nextStartProblems({ members, drift, warnings }: ClusterStatus): string[] {
+  const deleted = members.flatMap(({ name, dataDeleted }) => (dataDeleted === true ? name : []))
+  // One finding may list several hosts.
+  const hostsWith = (wanted: string): string[] =>
+    [...drift.refused, ...warnings].flatMap(({ code, host }) => (code === wanted ? (host?.split(', ') ?? []) : []))
+  const replaced = new Set(hostsWith('data-replaced')).difference(new Set(deleted))
+  const blocked = new Set(hostsWith('next-start-fails')).difference(new Set([...deleted, ...replaced]))
+  const deletedText = deleted.length === members.length ? 'no member could' : `${deleted.join(', ')} could not`
+  return [
+    ...(deleted.length === 0 ? [] : [`${deletedText} start again (data deleted)`]),
+    ...(replaced.size === 0 ? [] : [`${[...replaced].join(', ')} would start again with other data`]),
+    ...(blocked.size === 0 ? [] : [`${[...blocked].join(', ')} may not start again`]),
   ]
 }

@@ -9,8 +9,8 @@ interface MemberColumn extends Column {
 }
 
 /**
- * Shows a row for each member. On narrow terminals the IDs are below the table, and on very narrow ones the members are
- * listed as records.
+ * Shows a row for each member. On narrow terminals the IDs are below the table, and then optional columns are left
+ * out. On very narrow ones the members are listed as records.
  */
 export function statusTable(
   { members, time }: ClusterStatus,
@@ -27,10 +27,10 @@ export function statusTable(
   const hasZones = members.some(({ zone }) => zone !== undefined)
   const columns = allColumns.filter(({ title }) => title !== 'ZONE' || hasZones)
   const withoutIds = columns.filter(({ title }) => title !== 'ID')
-  const tableWithoutIds = render(withoutIds, Infinity)
+  const tableWithoutIds = render(withoutIds, terminalWidth)
+  const isRecords = tableWithoutIds.split('\n')[0]?.includes('HEALTH') !== true
   // Moving the IDs helps only if the table is too wide with them, and fits without them.
-  if (widest(render(columns, Infinity)) <= terminalWidth || widest(tableWithoutIds) > terminalWidth)
-    return render(columns, terminalWidth)
+  if (widest(render(columns, Infinity)) <= terminalWidth || isRecords) return render(columns, terminalWidth)
   const ids = members.flatMap(({ name, id }) => (id === null ? [] : [`${cleanLine(name)} ${id}`]))
   return `${tableWithoutIds}\n${colors.dim(`ids: ${ids.join(', ')}`)}`
 }
@@ -51,12 +51,17 @@ const allColumns: readonly MemberColumn[] = [
   { title: 'ID', cell: ({ id }) => id ?? none },
   { title: 'ROLE', cell: ({ role }) => role ?? none },
   { title: 'HEALTH', cell: ({ health }, colors) => ({ text: health, style: styleOf(health, colors) }) },
-  { title: 'ETCD', cell: ({ version }) => version ?? none },
-  { title: 'DB USED', align: 'right', cell: ({ db }) => (db === null ? none : usedText(db)) },
+  { title: 'ETCD', optional: 2, cell: ({ version }) => version ?? none },
+  { title: 'DB USED', optional: 3, align: 'right', cell: ({ db }) => (db === null ? none : usedText(db)) },
   { title: 'QUOTA', align: 'right', cell: ({ db }, colors) => quotaCell(db, colors) },
   { title: 'LAG', align: 'right', cell: ({ raft }) => (raft === null || raft.lag === null ? none : String(raft.lag)) },
   { title: 'LINKS', align: 'right', cell: linksCell },
-  { title: 'UP', align: 'right', cell: ({ upSeconds }) => (upSeconds === null ? none : shortTimeText(upSeconds)) },
+  {
+    title: 'UP',
+    optional: 1,
+    align: 'right',
+    cell: ({ upSeconds }) => (upSeconds === null ? none : shortTimeText(upSeconds)),
+  },
   { title: 'CERTS', align: 'right', cell: certificatesCell },
 ]
 

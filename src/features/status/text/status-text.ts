@@ -5,6 +5,7 @@ import { linkAdvice } from '#preflight/link-advice.ts'
 import { unverifiedRecordCaution, unverifiedRecordRemoval } from '#preflight/unfinished.ts'
 import type { StatusSection } from '#session/status-section.ts'
 import type { Colors } from '#ui/colors.ts'
+import { withoutRepeats } from '#ui/findings.ts'
 import { markedLine } from '#ui/marked-line.ts'
 import { adviceLines, cleanLine } from '#ui/text.ts'
 import { bytesText, countText, expiryText } from '#ui/units.ts'
@@ -78,14 +79,20 @@ function troubleSection(status: ClusterStatus, colors: Colors): string[] {
     ...unreachableZoneLines(zone, status, colors),
     ...numberedSteps(zone.next),
   ])
+  const troubled = members.filter(
+    ({ trouble: why, health, zone }) =>
+      why !== null && health !== 'alarm' && !lostZones.some(({ name }) => name === zone),
+  )
+  const sameTrouble = [
+    ...Map.groupBy(troubled, ({ health, trouble: why, next }) => JSON.stringify([health, why, next])).values(),
+  ]
   const memberLines = members.flatMap((member) => {
-    const isExplained = lostZones.some((zone) => zone.name === member.zone)
-    const { name, health, next, raft } = member
+    const { name, next, raft } = member
+    // Members with the same trouble are listed at the first of them.
+    const names = sameTrouble.find(([first]) => first === member)?.map((each) => each.name)
     const isBehind = raft !== null && raft.term !== raftTerm
     return [
-      ...(member.trouble === null || health === 'alarm' || isExplained
-        ? []
-        : [trouble(member, colors), ...numberedSteps(next)]),
+      ...(names === undefined ? [] : [trouble(names.join(', '), member, colors), ...numberedSteps(next)]),
       ...alarmLines(name, member.alarms),
       ...(isBehind ? [markedLine('!', name, `raft term ${raft.term}, the others are at ${raftTerm}`, colors)] : []),
     ]
@@ -147,9 +154,9 @@ function numberedSteps(next: readonly string[]): string[] {
   )
 }
 
-function trouble({ name, health, trouble: why }: MemberStatus, colors: Colors): string {
-  if (health === 'healthy' || health === 'held') return markedLine('!', name, why ?? '', colors)
-  return markedLine('✖', name, `${health}: ${why ?? ''}`, colors)
+function trouble(names: string, { health, trouble: why }: MemberStatus, colors: Colors): string {
+  if (health === 'healthy' || health === 'held') return markedLine('!', names, why ?? '', colors)
+  return markedLine('✖', names, `${health}: ${why ?? ''}`, colors)
 }
 
 function operationLines({ operation }: ClusterStatus, colors: Colors): string[] {
@@ -216,11 +223,15 @@ function refusalLines(refused: ClusterStatus['drift']['refused'], colors: Colors
 }
 
 function warningLines({ warnings }: ClusterStatus, colors: Colors): string[] {
-  return warnings.flatMap(({ host, message, next, severity }) => [
-    markedLine(severity === 'error' ? '✖' : '!', host, message, colors),
+  const distinct = withoutRepeats(warnings, ({ code, severity }) => [code, severity])
+  const inOrder = distinct.toSorted((one, other) => Number(one.severity === 'note') - Number(other.severity === 'note'))
+  return inOrder.flatMap(({ host, message, next, severity }) => [
+    markedLine(severityMarks[severity], host, message, colors),
     ...adviceLines(next).map((line) => `    ${line}`),
   ])
 }
+
+const severityMarks = { error: '✖', attention: '!', note: '·' } as const
 
 /** Lists the values that could not be read, with one line for each reason. */
 function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string[] {
@@ -247,7 +258,7 @@ function notSeenLines({ members, drift }: ClusterStatus, colors: Colors): string
       ? unread.map(({ name }) => ({ what: 'drift', why: 'the host could not be read', name }))
       : [{ what: 'drift', why: drift.notSeen, name: undefined }]),
   ]
-  const alike = Map.groupBy(reasons, ({ what, why }) => `${what} not seen: ${why}`)
+  const alike = Map.groupBy(reasons, ({ what, why }) => `could not check the ${what}: ${why}`)
   return [...alike].map(([text, same]) => {
     const names = same.flatMap(({ name }) => name ?? [])
     return colors.dim(`${names.length === 0 ? '' : `${cleanLine(names.join(', '))}: `}${cleanLine(text)}`)

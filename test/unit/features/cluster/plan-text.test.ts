@@ -31,7 +31,7 @@ describe('a plan for several hosts', () => {
 
   test('shows a common change once, with all its hosts', () => {
     expect(shown.slice(0, 3)).toEqual([
-      'Wave 1',
+      'Batch 1',
       'node1, node2, node3: write /etc/etcd.env, /etc/etcd.service',
       'missing',
     ])
@@ -115,10 +115,10 @@ test('a plan with several commands names each, and counts the restarts of all', 
   expect(shown.filter((line) => !/restart the member|it is old/.test(line))).toEqual([
     'By etcd-deploy upgrade',
     '  it first saves a snapshot',
-    'Wave 1',
-    'Wave 2',
+    'Batch 1',
+    'Batch 2',
     'By etcd-deploy up',
-    'Wave 3',
+    'Batch 3',
     '3 changes on 2 hosts. Members that restart, each time the leader last: node2 twice, node1 once.',
     'To apply it, run:',
     '  etcd-deploy upgrade',
@@ -127,5 +127,25 @@ test('a plan with several commands names each, and counts the restarts of all', 
   expect(planJson('prod', plan).commands).toMatchObject([
     { args: ['upgrade'], waveCount: 2 },
     { args: ['up'], waveCount: 1 },
+  ])
+})
+
+test('a brief plan lists no missing files and no unchanged lines, and breaks only lines that are no diffs', () => {
+  const added = `NAME=${'a b'.repeat(20)}`
+  const diff = (host: string) => unifiedDiff('/etc/etcd.env', env(host), env(host, [added]))
+  const why = '/etc/etcd.env differs, /etc/etcd.service missing'
+  const wave = hosts.map((host) => ({ ...change(host, diff(host)), why }))
+  expect(
+    briefPlanText(planOfUp([], [wave]), noColors, 50)
+      .split('\n')
+      .slice(1, -1),
+  ).toEqual([
+    '  node1, node2, node3: write /etc/etcd.env,',
+    '  /etc/etcd.service',
+    '    /etc/etcd.env differs',
+    '    --- /etc/etcd.env',
+    '    +++ /etc/etcd.env',
+    `    +${added}`,
+    '    same on node2, node3',
   ])
 })

@@ -31,7 +31,7 @@ describe('without quorum, and with a new host in the inventory', () => {
 
   test('only the members in pki/ count', () => {
     const shown = text({ ...lost, recordedVoters: voters })
-    expect(shown).toContain('quorum is lost: 2 of 2 needed, 0 healthy')
+    expect(shown).toContain('quorum is lost: only node1 is known to run, and 2 of 2 must')
     expect(shown).toContain('node3: absent: it is no member yet')
     expect(shown).toContain('docs/emergencies.md')
     expect(lostQuorumProblems(three, lost.observed, voters)[0]?.error.next.join()).toMatch(/if node2 .* recover$/)

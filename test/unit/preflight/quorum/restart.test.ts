@@ -66,24 +66,9 @@ describe('a member may be stopped', () => {
 
 describe('a member may not be stopped, with exit code 3 and the arithmetic', () => {
   test.each<[string, string, Record<string, ObservedHost>, string]>([
-    [
-      'another member is down',
-      'node1',
-      { node3: down('node3') },
-      'healthy 2 (down: node3): without node1 1 would be left',
-    ],
-    [
-      'the host of another member is unreachable',
-      'node1',
-      { node3: away },
-      'healthy 2 (not known: node3): without node1 1 would be left',
-    ],
-    [
-      'another member does not answer',
-      'node1',
-      { node3: hung('node3') },
-      'healthy 2 (not known: node3): without node1 1 would be left',
-    ],
+    ['another member is down', 'node1', { node3: down('node3') }, 'node3 is down'],
+    ['the host of another member is unreachable', 'node1', { node3: away }, 'the health of node3 is unknown'],
+    ['another member does not answer', 'node1', { node3: hung('node3') }, 'the health of node3 is unknown'],
   ])('if %s, and no flag allows it', (_, name, others, arithmetic) => {
     const refusal = refusalOf(guard(three, restart(name), observed(three, others)))
     expect(refusal).toMatchObject({
@@ -92,7 +77,7 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
         exitCode: 3,
         host: name,
         tried: 'restart the member (new settings)',
-        answered: `3 voters, quorum 2, ${arithmetic}`,
+        answered: `${arithmetic}; stopping node1 would leave 1 of 3 voters, but the quorum is 2`,
       },
     })
     expect(refusal?.error.next.join()).not.toMatch(/--allow-downtime/)
@@ -127,7 +112,10 @@ describe('a member may not be stopped, with exit code 3 and the arithmetic', () 
       return { id: name, name, peerUrls: [`http://${name}:2380`], clientUrls: [], isLearner: false }
     })
     expect(guard(three, restart('node1'), observed(three, {}, [...memberEntries(three), ...strangers]))).toMatchObject({
-      error: { answered: '5 voters, quorum 3, healthy 3 (not known: node4, node5): without node1 2 would be left' },
+      error: {
+        answered:
+          'the health of node4, node5 is unknown; stopping node1 would leave 2 of 5 voters, but the quorum is 3',
+      },
     })
   })
 })

@@ -86,7 +86,7 @@ describe('outside of stages', () => {
   test('unreachable hosts remain visible', () => {
     at(0, { type: 'observe-begin', hosts: nodes })
     at(900, read('node2', 'node3'))
-    expect(texts()).toEqual(['! Hosts read  not reached: node2, node3 | 0.9 s'])
+    expect(texts()).toEqual(['! Could not read  node2, node3 | 0.9 s'])
   })
 
   test('an unreachable host is shown once, and again only if it has answered meanwhile', () => {
@@ -210,7 +210,7 @@ describe('in a stage', () => {
       at(0, wave(1, [long], ['node1']), begin('node1', long), progress('node1', long, { done: 0, total: 61 * MiB }))
       at(20_000, progress('node1', long, { done: 12.5 * MiB, total: 61 * MiB }))
       const [, line = ''] = seen({ columns: 80 })
-      expect(line).toMatch(/^ {2}⠋ node1 {2}push etcd 3\.6\.18, write.*… {2}12\.5 of 61\.0 MiB, 1 min 18 s left$/)
+      expect(line).toMatch(/^ {2}⠋ node1 {2}push etcd 3\.6\.18, write.*… {2,}12\.5 of 61\.0 MiB, 1 min 18 s left$/)
       expect(widthOf(line)).toBe(79)
     })
 
@@ -236,8 +236,8 @@ describe('in a stage', () => {
   })
 
   test('a pause shows what the user must do', () => {
-    at(0, { type: 'pause', stage: 'Trust both', message: 'hand out the bundle, then --continue' })
-    expect(texts()[1]).toBe('  ◼ paused after Trust both: hand out the bundle, then --continue')
+    at(0, { type: 'pause', stage: 'Trust both', message: 'hand out the bundle' })
+    expect(texts()[1]).toBe('  ◼ paused: now hand out the bundle (last stage done: Trust both)')
   })
 })
 
@@ -289,4 +289,21 @@ test('a wave with the changes of thousands of users is shown at once', () => {
   at(0, wave(1, whats, ['node1']))
   expect(texts()[0]).toContain('create the user 0, create the user 1')
   expect(cpuMs()).toBeLessThan(500)
+})
+
+test('a task that several hosts need at once has one line, which ends', () => {
+  const task = { id: 'binaries', what: 'get etcd' }
+  at(0, ...nodes.map((): RunEvent => ({ type: 'task-begin', ...task })))
+  at(1000, ...nodes.map((): RunEvent => ({ type: 'task-end', ...task, outcome: 'done', durationMs: 1000 })))
+  expect(texts({ isLast: true })).toEqual(['✔ get etcd | 1.0 s'])
+})
+
+test('the same warning of all hosts is shown once', () => {
+  at(0, ...nodes.map((host): RunEvent => ({ type: 'warning', host, message: 'slow disk', next: ['move the data'] })))
+  expect(seen({ isLast: true })).toEqual(['⚠ node1, node2, node3: slow disk', '  move the data'])
+})
+
+test('a row that is too long ends after a word', () => {
+  at(0, { type: 'task-begin', id: 't', what: 'install the certificates of the members' })
+  expect(seen({ columns: 25 })).toEqual(['⠋ install the …'])
 })

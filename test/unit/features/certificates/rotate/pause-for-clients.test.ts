@@ -9,7 +9,11 @@ const clients = { app: { cn: 'app', deliver: { ...deliver, reloadWith: ['true'] 
 test.each<[string, object, string[]]>([
   ['mutual', {}, []],
   ['mutual', { isDelivered: false }, ['a delivery has failed']],
-  ['mutual', { clients: ['app', 'job', 'issued'] }, ['job has no reloadWith', 'issued has no deliver']],
+  [
+    'mutual',
+    { clients: ['app', 'job', 'issued'] },
+    ['job yourself, as it has no reloadWith', 'issued yourself, as it has no deliver'],
+  ],
   ['mutual', { isForeign: true }, ['outgoing CA']],
   ['server', {}, ['clients without a certificate']],
 ])('with tls.mode %s and %j, the reasons to pause are %j', (mode, facts, reasons) => {

@@ -20,7 +20,7 @@ test('a cluster without problems has only a headline and a table', () => {
 test.each([
   [{ voters: 5, healthy: 5, needed: 3, survives: 2 }, '5 members, all healthy; survives 2 more failures'],
   [{ voters: 3, healthy: 2, needed: 2, survives: 0 }, '3 members, 2 healthy; survives no further failure'],
-  [{ voters: 3, healthy: 1, needed: 2, survives: -1 }, 'quorum is lost: 2 of 3 needed, 1 healthy'],
+  [{ voters: 3, healthy: 1, needed: 2, survives: -1 }, 'quorum is lost: 3 running, but 1 healthy, and 2 of 3 must be'],
 ])('the headline of %o', (quorum, headline) => {
   expect(text({ ...well, quorum }).split('\n')[0]).toContain(headline)
 })
@@ -30,11 +30,11 @@ test('quorum is unknown if too many hosts are unreachable', () => {
   const unseen = well.members.map((member) => ({ ...member, health: 'unreachable' as const }))
   const headline = (members: typeof well.members): string | undefined =>
     text({ ...well, quorum, members, exitCode: 1 }).split('\n')[0]
-  expect(headline(unseen)).toBe('✖ prod: quorum is unknown: 2 of 3 needed, 0 healthy, 3 not reached')
+  expect(headline(unseen)).toBe('✖ prod: quorum is unknown: node1, node2, node3 cannot be reached, and 2 of 3 must run')
   const [first, ...others] = unseen
   if (first === undefined) throw new Error('no member')
   expect(headline([{ ...first, health: 'unhealthy' }, ...others])).toBe(
-    '✖ prod: quorum is lost: 2 of 3 needed, 0 healthy',
+    '✖ prod: quorum is lost: only node1 is known to run, and 2 of 3 must',
   )
 })
 
@@ -72,6 +72,14 @@ describe('the headline of a cluster with problems contains the reason', () => {
     [
       'all healthy, but 1 host not reached (node1); survives',
       { members: [{ ...first, hostReached: false }, ...others] },
+    ],
+    [
+      'all in quorum, but node1, node2 would start again with other data; survives',
+      { drift: { ...well.drift, refused: [{ code: 'data-replaced', host: 'node1, node2', message: '', next: [] }] } },
+    ],
+    [
+      'all in quorum, but node1 may not start again; survives',
+      { warnings: [{ code: 'next-start-fails', host: 'node1', message: '', next: [], severity: 'attention' }] },
     ],
     ['all healthy, but node4 is absent; survives', { members: [...well.members, stranger] }],
     [
@@ -116,8 +124,12 @@ describe('the table', () => {
     expect(lines.join('\n')).toMatch(/^ids: etcd-fra1-a 8e9e05c521646940, /m)
   })
 
+  test('leaves out optional columns on a narrow terminal', () => {
+    expect(text(well, 60)).toMatch(/^MEMBER +ROLE +HEALTH +QUOTA[^]*^in all rows: ETCD 3/m)
+  })
+
   test('lists the members as records on a very narrow terminal', () => {
-    const shown = text(well, 60)
+    const shown = text(well, 45)
     expect(shown).toMatch(/^MEMBER +node1\nID +a1\nROLE +leader\n/m)
     expect(
       Math.max(
@@ -126,7 +138,7 @@ describe('the table', () => {
           .slice(2)
           .map((line) => line.length),
       ),
-    ).toBeLessThanOrEqual(60)
+    ).toBeLessThanOrEqual(45)
   })
 
   test('has a column for IDs if the terminal is wide enough', () => {
@@ -160,7 +172,7 @@ test('the same change of several hosts is shown once', () => {
 
 test('terminal escapes in a host’s text are removed', () => {
   const warnings = [{ host: 'node1', message: 'clock \u001b[2J\u0007 off', next: [], severity: 'note' as const }]
-  expect(text(statusOf(reading({}, { warnings })))).toMatch(/^! node1: clock +off$/m)
+  expect(text(statusOf(reading({}, { warnings })))).toMatch(/^· node1: clock +off$/m)
 })
 
 test.each([
@@ -184,4 +196,15 @@ test.each([
   expect(text(status).split('\n')[0]).toBe(
     `✖ prod: 3 members, all in quorum, but ${trouble} (data deleted); survives no further failure`,
   )
+})
+
+test('what several hosts have in common is printed once, and notes follow the warnings with their own mark', () => {
+  const ofAll = (code: string, severity: 'note' | 'attention') =>
+    well.members.map(({ name }) => ({ code, host: name, message: code, next: [`fix ${code}`], severity }))
+  const members = well.members.map((member) => ({ ...member, health: 'stopped' as const, trouble: 'it does not run' }))
+  const shown = text({ ...well, members, warnings: [...ofAll('slow', 'note'), ...ofAll('full', 'attention')] })
+  expect(shown.split('\n\n').slice(2)).toEqual([
+    '✖ node1, node2, node3: stopped: it does not run',
+    '! node1, node2, node3: full\n    fix full\n· node1, node2, node3: slow\n    fix slow',
+  ])
 })
