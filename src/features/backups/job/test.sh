@@ -12,6 +12,7 @@ umask 077
 . ./metrics.sh
 . ./throwaway.sh
 . ../../journal/job/test.sh
+. ../../../observe/disk/read-ahead.sh
 renice -n 19 $$ >/dev/null 2>&1 || :
 ionice -c 3 -p $$ 2>/dev/null || :
 
@@ -94,6 +95,7 @@ free=$(free_in "${file%/*}") needed=$((2 * size / 1024 + 262144))
 [ "$free" -ge "$needed" ] || cannot_test "$((free / 1024)) MiB free beside $file, $((needed / 1024)) MiB needed"
 work=$(mktemp -d "${file%/*}/.test.XXXXXX")
 
+read_ahead "$file"
 run "$tool" snapshot status "$file" -w json && [ "$(number revision)" ] || blame 'the file cannot be read'
 revision=$(number revision)
 [ "$revision" != 0 ] || revision=1
