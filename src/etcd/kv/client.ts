@@ -110,8 +110,9 @@ export class KvClient {
   }
 
   /**
-   * Yields all changes from revision `from` to `to` in order; a batch never splits a revision. It watches all keys,
-   * because a narrower watch might get no event for the revision `to`, and would then never end.
+   * Yields all changes from revision `from` to `to` in order. A large revision takes several batches, but no failure
+   * comes between these. It watches all keys, because a narrower watch might get no event for the revision `to`, and
+   * would then never end.
    */
   async *events(from: number, to: number): AsyncGenerator<KeyEvent[]> {
     if (from > to) return
@@ -125,9 +126,17 @@ export class KvClient {
       if (compacted > 0)
         throw new KvError({ ...facts, reason: 'compacted', compacted, answered: `compacted at revision ${compacted}` })
       if (refusal !== undefined) throw new KvError({ ...facts, reason: kvReason(0, refusal), answered: refusal })
-      const wanted = events.filter(({ modRevision }) => modRevision <= to)
-      if (wanted.length > 0) yield wanted
-      if ((events.at(-1)?.modRevision ?? 0) >= to) return
+      let batch: KeyEvent[] = []
+      let reached = 0
+      for (const event of events) {
+        reached = event.modRevision
+        if (reached > to) break
+        if (batch.push(event) < eventsPerBatch) continue
+        yield batch
+        batch = []
+      }
+      if (batch.length > 0) yield batch
+      if (reached >= to) return
     }
     throw this.#grpc.failure(call, 'disconnected', 'the watch has ended')
   }
@@ -234,6 +243,7 @@ export class KvClient {
 /** The size at which pages aim. An answer above `maxAnswerBytes` is rejected. */
 const pageBytes = 4 * 2 ** 20
 const maxAnswerBytes = 8 * pageBytes
+const eventsPerBatch = 1000
 const keysInFirstPage = 16
 /** The number of keys per page shrinks by this factor after a too large answer, and grows by at most this factor. */
 const limitFactor = 8

@@ -1,7 +1,7 @@
 // The numbers of the fields are those of etcd's rpc.proto and kv.proto, which are the same in all supported releases.
 // Not schemas of @bufbuild/protobuf: they would add 0.4 s, over 5 %, to a restore with a million keys.
 import type { KeyEvent, KeyRange, KeyValue, Transaction, Write } from './model.ts'
-import type { Field, ProtobufMessage } from './protobuf.ts'
+import { ProtobufMessage, type Field } from './protobuf.ts'
 
 export interface RangeOptions {
   /** Default: the newest revision. */
@@ -68,16 +68,18 @@ export function watchRequest({ key, end }: KeyRange, from: number): Field[] {
 }
 
 export function watchAnswer(answer: ProtobufMessage): {
-  events: KeyEvent[]
+  /** Decoded as they are taken. */
+  events: IteratorObject<KeyEvent>
   /** The revision of the last compaction if the watch has asked for an older one, else 0. */
   compacted: number
   /** The reason, if etcd has cancelled the watch. */
   refusal: string | undefined
 } {
   return {
-    events: answer.each(11, (event) =>
-      Object.assign(keyValueOf(event.message(2)), { type: event.number(1) === 1 ? 'delete' : 'put' } as const),
-    ),
+    events: answer.repeated(11).map((bytes) => {
+      const event = new ProtobufMessage(bytes)
+      return Object.assign(keyValueOf(event.message(2)), { type: event.number(1) === 1 ? 'delete' : 'put' } as const)
+    }),
     compacted: answer.number(5),
     refusal: answer.number(4) === 1 ? answer.bytes(6).toString() : undefined,
   }

@@ -5,9 +5,14 @@ export type Field = readonly [number, number | bigint | boolean | Uint8Array | r
 
 /** All numbers in etcd's messages are varints. Writes the fields in the given order, also those that are zero. */
 export function encodeProtobuf(fields: readonly Field[]): Buffer {
-  const bytes = write(new BinaryWriter(), fields).finish()
+  // A writer keeps its buffer, which a new one would have to grow step by step. One that has thrown is not used again.
+  const writer = idleWriters.pop() ?? new BinaryWriter()
+  const bytes = write(writer, fields).finish()
+  idleWriters.push(writer)
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
 }
+
+const idleWriters: BinaryWriter[] = []
 
 function write(writer: BinaryWriter, fields: readonly Field[]): BinaryWriter {
   for (const [number, value] of fields) {
@@ -23,19 +28,28 @@ export class BrokenMessage extends Error {}
 
 /** A message that is decoded without a schema. A missing field is zero or empty. Bytes share the source's memory. */
 export class ProtobufMessage {
+  readonly #source: Buffer
   readonly #numbers: (bigint | undefined)[] = []
-  readonly #bytes: (Buffer[] | undefined)[] = []
+  /**
+   * Three entries for each field with bytes: its number, and where its bytes begin and end. A buffer for each would
+   * take far more memory, and a watch's message can have a million.
+   */
+  readonly #spans: number[] = []
 
   /** Throws `BrokenMessage`. */
   constructor(source: Buffer) {
+    this.#source = source
     const reader = new BinaryReader(source)
     try {
       while (reader.pos < reader.len) {
         const [number, type] = reader.tag()
         if (type === WireType.Varint) this.#numbers[number] = BigInt(reader.int64())
-        else if (type === WireType.LengthDelimited) (this.#bytes[number] ??= []).push(reader.bytes() as Buffer)
-        else reader.skip(type, number)
+        else if (type === WireType.LengthDelimited) {
+          const length = reader.uint32()
+          this.#spans.push(number, reader.pos, (reader.pos += length))
+        } else reader.skip(type, number)
       }
+      if (reader.pos > reader.len) throw new RangeError('premature EOF')
     } catch (cause) {
       throw new BrokenMessage((cause as Error).message, { cause })
     }
@@ -51,11 +65,16 @@ export class ProtobufMessage {
   }
 
   bytes(field: number): Buffer {
-    return this.#bytes[field]?.at(-1) ?? nothing
+    for (let at = this.#spans.length - 3; at >= 0; at -= 3) if (this.#spans[at] === field) return this.#bytesAt(at)
+    return nothing
   }
 
   allBytes(field: number): Buffer[] {
-    return this.#bytes[field] ?? []
+    return [...this.repeated(field)]
+  }
+
+  *repeated(field: number): Generator<Buffer> {
+    for (let at = 0; at < this.#spans.length; at += 3) if (this.#spans[at] === field) yield this.#bytesAt(at)
   }
 
   message(field: number): ProtobufMessage {
@@ -63,11 +82,15 @@ export class ProtobufMessage {
   }
 
   texts(field: number): string[] {
-    return (this.#bytes[field] ?? []).map(String)
+    return this.allBytes(field).map(String)
   }
 
   each<T>(field: number, read: (message: ProtobufMessage) => T): T[] {
     return this.allBytes(field).map((bytes) => read(new ProtobufMessage(bytes)))
+  }
+
+  #bytesAt(at: number): Buffer {
+    return this.#source.subarray(this.#spans[at + 1], this.#spans[at + 2])
   }
 }
 

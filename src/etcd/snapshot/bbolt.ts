@@ -143,14 +143,15 @@ export class BboltDatabase {
     // A leaf has the heads of its elements first, and then their keys and values. A `Region` buffers only a part of a
     // large leaf, so use a second one for the data: one alone would jump back and forth.
     const data = heads.holdsAll() ? heads : new Region(this.#read, begin, end)
-    let minKeyOffset = begin + headerBytes + count * elementBytes
+    const tableAt = begin + headerBytes
+    const table = heads.view(tableAt, count * elementBytes)
+    let minKeyOffset = tableAt + table.byteLength
     for (let index = 0; index < count; index++) {
-      const headAt = begin + headerBytes + index * elementBytes
-      const head = heads.view(headAt, elementBytes)
-      const [kind, offset, keyBytes, sizeBytes] = [0, 4, 8, 12].map((field) =>
-        head.getUint32(field, littleEndian),
-      ) as Four
-      const keyAt = headAt + offset
+      const inTable = index * elementBytes
+      const kind = table.getUint32(inTable, littleEndian)
+      const keyAt = tableAt + inTable + table.getUint32(inTable + 4, littleEndian)
+      const keyBytes = table.getUint32(inTable + 8, littleEndian)
+      const sizeBytes = table.getUint32(inTable + 12, littleEndian)
       const valueAt = keyAt + keyBytes
       if (keyAt < minKeyOffset || keyBytes > longestKey || valueAt + sizeBytes > end)
         throw new BrokenDatabase('one of its keys is damaged')
@@ -170,8 +171,6 @@ export class BboltDatabase {
     }
   }
 }
-
-type Four = [number, number, number, number]
 
 const flag = { branch: 1, leaf: 2 }
 /** The first two pages are meta pages. */

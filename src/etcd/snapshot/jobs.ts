@@ -2,13 +2,13 @@ import { crc32 } from 'node:zlib'
 
 import type { ReadBytes } from './bbolt-bytes.ts'
 import { continueSnapshot, leasedKeys, leaseTtls, presentKeysHash, type Continuation } from './continued.ts'
-import { bytesOf, fill } from './file-bytes.ts'
+import { bytesOf, fill, readingAhead } from './file-bytes.ts'
 import { sizesOf } from './growth.ts'
 import { storedLocks } from './locks.ts'
 import { snapshotContents, type StoredRevision } from './snapshot-contents.ts'
 import { keysHash } from './snapshot-hash.ts'
 import { snapshotSum } from './snapshot-sum.ts'
-import { spoolRange, type RangeJobInput } from './spool-range.ts'
+import { readChangesInRange, type RangeJobInput, type StoredChanges } from './spool-range.ts'
 
 /**
  * The input of a job, which is a function in `jobs` that reads a whole etcd snapshot in a worker thread. Each optional
@@ -41,7 +41,10 @@ export interface SummedRevision extends Omit<StoredRevision, 'value'> {
  * What a job sends to the main thread while it runs. Keys are strings in Latin-1, because a buffer would be copied
  * together with the whole larger buffer that it is a view of.
  */
-export type Report = { readBytes: number } | { revisions: (Omit<SummedRevision, 'key'> & { key: string })[] }
+export type Report =
+  | { readBytes: number }
+  | { revisions: (Omit<SummedRevision, 'key'> & { key: string })[] }
+  | { changes: StoredChanges }
 
 type Send = (report: Report) => void
 
@@ -57,8 +60,13 @@ export const jobs = {
     return snapshotSum(fillWithProgress, growth === undefined ? [sizeBytes] : sizesOf(growth))
   },
 
-  /** Copies the keys of a range to another file. */
-  range: ({ descriptor, sizeBytes, range }: JobInput) => spoolRange(bytesOf(descriptor), sizeBytes, range),
+  /** Reports the changes of the keys in a range. */
+  range({ descriptor, sizeBytes, range }: JobInput, send: Send) {
+    if (range === undefined) throw new Error('the job needs a range')
+    return readChangesInRange(readingAhead(descriptor, usualPageBytes), sizeBytes, range, (changes) =>
+      send({ changes }),
+    )
+  },
 
   /** Computes what `etcdutl snapshot status` prints. */
   contents({ descriptor, sizeBytes, listsRevisions }: JobInput, send: Send) {
@@ -105,7 +113,7 @@ export const jobs = {
 export type JobName = keyof typeof jobs
 
 function readerWithProgress(descriptor: number, send: Send): ReadBytes {
-  const read = bytesOf(descriptor)
+  const read = readingAhead(descriptor, usualPageBytes)
   const count = progressCounter(send)
   return (position, length) => {
     count(length)
@@ -113,6 +121,7 @@ function readerWithProgress(descriptor: number, send: Send): ReadBytes {
   }
 }
 
+const usualPageBytes = 4096
 const revisionsPerReport = 2000
 const reportedEveryBytes = 16 * 2 ** 20
 

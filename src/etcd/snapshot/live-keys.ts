@@ -1,3 +1,5 @@
+import { KeyMap } from '../kv/key-map.ts'
+
 /** Counts the keys that exist after all revisions. */
 export interface LiveKeys {
   put(key: Buffer): void
@@ -11,19 +13,20 @@ const maxKeys = 3_000_000
 const maxBytes = 256 * 1024 * 1024
 
 export function liveKeys(limits: { keys: number; bytes: number } = { keys: maxKeys, bytes: maxBytes }): LiveKeys {
-  let keys: Set<string> | undefined = new Set()
+  let keys: KeyMap | undefined = new KeyMap()
   let bytes = 0
   return {
     put(key) {
       if (keys === undefined) return
-      const name = key.toString('latin1')
-      if (keys.has(name)) return
-      keys.add(name)
-      bytes += key.length
+      const countBefore = keys.size
+      keys.set(key, 0)
+      bytes += (keys.size - countBefore) * key.length
       if (keys.size > limits.keys || bytes > limits.bytes) keys = undefined
     },
     remove(key) {
-      if (keys?.delete(key.toString('latin1')) === true) bytes -= key.length
+      if (keys?.has(key) !== true) return
+      keys.delete(key)
+      bytes -= key.length
     },
     count: () => keys?.size,
   }

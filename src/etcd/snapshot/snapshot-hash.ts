@@ -1,3 +1,5 @@
+import { KeyMap } from '../kv/key-map.ts'
+import { NumberMap } from '../kv/number-map.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
 import { BboltDatabase, type BucketElement } from './bbolt.ts'
@@ -23,7 +25,7 @@ export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
   }
   const compacted = compactedRevision(read, sizeBytes)
   // For each key that exists, the index of its last record.
-  const present = new Map<string, number>()
+  const present = new KeyMap()
   let index = 0
   if (compacted > 0)
     each('key', (element) => {
@@ -32,7 +34,8 @@ export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
       index++
       if (present.size > maxKeys) throw new BrokenDatabase('it has too many keys')
     })
-  const presentIndexes = new Set(present.values())
+  const presentIndexes = new NumberMap(Uint8Array)
+  for (const presentIndex of present.byId.values()) presentIndexes.set(presentIndex, 1)
   const hash = new Crc32c()
   hash.update(Buffer.from('key'))
   index = -1
@@ -61,8 +64,8 @@ function isDeletion({ key }: BucketElement): boolean {
 }
 
 /** A restore raises the revision with an empty record, which etcd takes for a key without a name. */
-function nameIn(element: BucketElement): string {
-  let name: string | undefined
-  if (element.sizeBytes > 0) element.value((piece) => (name ??= keyOfRevision(piece).toString('latin1')))
-  return name ?? ''
+function nameIn(element: BucketElement): Buffer {
+  let name: Buffer | undefined
+  if (element.sizeBytes > 0) element.value((piece) => (name ??= Buffer.from(keyOfRevision(piece))))
+  return name ?? Buffer.alloc(0)
 }

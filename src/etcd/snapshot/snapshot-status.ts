@@ -110,7 +110,7 @@ async function readSnapshot(open: OpenFile, { skipHashCheck = false, signal, onP
     onReport(report: Report): void {
       if ('revisions' in report)
         for (const each of report.revisions) onRevision?.({ ...each, key: Buffer.from(each.key, 'latin1') })
-      else {
+      else if ('readBytes' in report) {
         readBytes[job] = report.readBytes
         // Show the progress of the slower job.
         onProgress?.(Math.min(readBytes.sum, readBytes.contents), sizeBytes)

@@ -12,7 +12,7 @@ import {
 } from '#features/past/api.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
-import { changeKinds, differences, type ChangeKind } from './compare.ts'
+import { changeKinds, compareSpools, type ChangeKind } from './compare.ts'
 import { keyText, valueText } from './key-text.ts'
 import { kubernetesObject, keyLabel, type KubernetesObject } from './kubernetes/label.ts'
 import { findTarget } from './kubernetes/namespace.ts'
@@ -54,7 +54,7 @@ export interface DifferenceJson {
  * the keys in memory and their values in a temporary file.
  */
 export function keysDiff(keyArgument: string, options: DiffOptions): Promise<ExitCode> {
-  return toExitCode(options, () => {
+  return toExitCode(options, async () => {
     const selection = selectionOf(keyArgument, options)
     const pastMoment = restoreTarget(selection, options)
     const outputOptions = {
@@ -62,26 +62,42 @@ export function keysDiff(keyArgument: string, options: DiffOptions): Promise<Exi
       values: options.values,
       root: selection.root,
     }
-    return withRecordedSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
-      withSpools(session.state.snapshotFolder(), (newSpool) =>
-        withMember(session, async (member) => {
-          const search = { ...selection, session, member, newSpool }
-          const past = await findTarget(search, pastMoment)
-          const diff = await task(
-            session.emit,
-            { id: 'compare', what: 'compare with the present keys' },
-            async (_, onKey) => keysDiffOf(past, await readPresentKeys(member.kv, { ...search, onKey }), outputOptions),
-          )
-          // If no key was selected, then or now, the prefix may be mistyped.
-          const advice = Object.values(diff.counts).some(Boolean) ? undefined : await prefixAdvice(search)
-          if (advice) session.emit({ type: 'warning', message: 'no key has this prefix', next: [advice] })
-          session.answer(`${options.json === true ? JSON.stringify(diff) : diffText(diff)}\n`)
-          return diff.keys.length === 0 ? exitCode.done : exitCode.differs
-        }),
+    // A session holds its answer in memory until it ends. The JSON may be too large for that, so it is printed from
+    // the spools afterwards.
+    using spools = new DisposableStack()
+    let result: KeysDiff | undefined
+    const code = await withRecordedSession({ command: 'keys diff', stdout: 'answer' }, options, (session) =>
+      withSpools(
+        session.state.snapshotFolder(),
+        (newSpool) =>
+          withMember(session, async (member) => {
+            const search = { ...selection, session, member, newSpool }
+            const past = await findTarget(search, pastMoment)
+            const diff = await task(
+              session.emit,
+              { id: 'compare', what: 'compare with the present keys' },
+              async (_, onKey) =>
+                keysDiffOf(past, await readPresentKeys(member.kv, { ...search, onKey }), outputOptions),
+            )
+            // If no key was selected, then or now, the prefix may be mistyped.
+            const advice = Object.values(diff.counts).some(Boolean) ? undefined : await prefixAdvice(search)
+            if (advice) session.emit({ type: 'warning', message: 'no key has this prefix', next: [advice] })
+            if (options.json === true) result = diff
+            else session.answer(`${diffText({ ...diff, keys: await Array.fromAsync(diff.keys) })}\n`)
+            return changeKinds.some((kind) => diff.counts[kind] > 0) ? exitCode.differs : exitCode.done
+          }),
+        spools,
       ),
     )
+    if (result !== undefined && (code === exitCode.done || code === exitCode.differs))
+      for await (const piece of diffJson(result))
+        await new Promise((resolve) => void process.stdout.write(piece, resolve))
+    return code
   })
 }
+
+/** The result, with keys that are described only while they are printed, as there may be millions. */
+type KeysDiff = Omit<KeysDiffJson, 'keys'> & { keys: AsyncIterable<DifferenceJson> }
 
 /**
  * Compares two states. It counts all differences, but lists at most `limit` of each kind. `root` is the prefix below
@@ -91,27 +107,41 @@ export async function keysDiffOf(
   { source, spool: before }: Past,
   { revision, spool: after }: PresentKeys,
   { limit, values, root }: { root?: string; limit: number; values: true | undefined },
-): Promise<KeysDiffJson> {
-  const counts = { deleted: 0, changed: 0, created: 0, unchanged: 0, leased: 0 }
-  const keys: DifferenceJson[] = []
-  for await (const { kind, key, past, present, hasLease } of differences(before, after, root)) {
-    if (hasLease) counts.leased++
-    if (++counts[kind] > limit) continue
-    const pastValue = past && before.value(past)
-    const presentValue = present && after.value(present)
-    keys.push({
-      key: keyText(key),
-      change: kind,
-      hasLease,
-      isTerminating: kind === 'deleted' && present !== undefined,
-      kubernetes: kubernetesObject(key, pastValue ?? presentValue, root) ?? null,
-      ...(values && {
-        values: { past: pastValue?.toString('base64') ?? null, present: presentValue?.toString('base64') ?? null },
-      }),
-    })
+): Promise<KeysDiff> {
+  const { counts, differences } = await compareSpools(before, after, root)
+  async function* listed(): AsyncGenerator<DifferenceJson> {
+    const seen = { deleted: 0, changed: 0, created: 0 }
+    for await (const { kind, key, past, present, hasLease } of differences()) {
+      if (++seen[kind] > limit) continue
+      const pastValue = past && before.value(past)
+      const presentValue = present && after.value(present)
+      yield {
+        key: keyText(key),
+        change: kind,
+        hasLease,
+        isTerminating: kind === 'deleted' && present !== undefined,
+        kubernetes: kubernetesObject(key, pastValue ?? presentValue, root) ?? null,
+        ...(values && {
+          values: { past: pastValue?.toString('base64') ?? null, present: presentValue?.toString('base64') ?? null },
+        }),
+      }
+    }
   }
-  counts.unchanged = before.index.keys.size - counts.deleted - counts.changed
-  return { v: 1, type: 'keys-diff', source, revision, counts, keys }
+  return { v: 1, type: 'keys-diff', source, revision, counts, keys: listed() }
+}
+
+/** Yields one line of `KeysDiffJson`, in pieces. */
+export async function* diffJson({ keys, ...others }: KeysDiff): AsyncGenerator<string> {
+  let text = `${JSON.stringify(others).slice(0, -1)},"keys":[`
+  let separator = ''
+  for await (const difference of keys) {
+    text += separator + JSON.stringify(difference)
+    separator = ','
+    if (text.length < 2 ** 16) continue
+    yield text
+    text = ''
+  }
+  yield `${text}]}\n`
 }
 
 export function diffText({ source, revision, counts, keys }: KeysDiffJson): string {

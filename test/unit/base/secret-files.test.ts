@@ -17,7 +17,7 @@ const withoutSecrets: Record<string, string> = {
   'binaries/unpack.ts': 'releases of etcd',
   'editing/create.ts': 'the inventory, which only names the sources of secrets',
   'editing/edit.ts': 'the inventory',
-  'etcd/kv/spool.ts': 'gets an open file without a name',
+  'etcd/kv/spool-file.ts': 'gets an open file without a name',
   'features/certificates/issue-client.ts': 'certificates; the type of publicMode refuses the key',
   'features/certificates/signer/request.ts': 'requests for certificates',
   'features/cluster/init/editor-help.ts': 'settings for editors',

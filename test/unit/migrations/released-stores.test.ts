@@ -252,7 +252,9 @@ describe.each(writers)('the stores of $name', ({ name, stores }) => {
       const { sent, outcomes, conflicts, remarks } = await file.progress()
       expect([sent, [...outcomes.values()], conflicts.size]).toEqual([2, [7, 7], 0])
       expect([new Set(Object.values(remarks.leftOut)), remarks.cautions]).toEqual([new Set([0]), []])
-      expect([...(await file.standing())]).toEqual(['1.0.0', '1.1.0'].includes(name) ? [] : [['/app/b', 5]])
+      expect([...(await file.standing())]).toEqual(
+        ['1.0.0', '1.1.0'].includes(name) ? [] : [[Buffer.from('/app/b'), 5]],
+      )
     })
 
   if (stores.includes('history'))

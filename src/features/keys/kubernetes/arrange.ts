@@ -205,9 +205,11 @@ function releasesVolume({ resource, key, isDeletion, object }: HeldWrite, presen
 function inhabitedNamespaces(held: readonly HeldWrite[], presentSpool: KeySpool, outside: Outside): HeldWrite[] {
   const deleted = held.filter(({ resource, isDeletion }) => isDeletion && resource === 'namespaces')
   if (deleted.length === 0) return []
-  const untouchedKeys = keysOf(presentSpool).filter(
-    (key) => !outside.isWritten(key) && presentSpool.get(key)?.hasLease === false,
-  )
+  const untouchedKeys = presentSpool
+    .entries()
+    .filter(([, { hasLease }]) => !hasLease)
+    .map(([id]) => presentSpool.ids.key(id))
+    .filter((key) => !outside.isWritten(key))
   const inhabited = new Set(untouchedKeys.map((key) => objectLocation(outside.root, key)?.namespace))
   return deleted.filter(({ name }) => inhabited.has(name))
 }
@@ -215,8 +217,4 @@ function inhabitedNamespaces(held: readonly HeldWrite[], presentSpool: KeySpool,
 function encryptionCaution({ resource, encryption }: Item): string {
   const how = encryption === '' ? 'is unencrypted' : `begins with ${printableName(encryption)}`
   return `no present value of ${printableName(resource)} ${how}, and one that kube-apiserver cannot read would keep it from starting`
-}
-
-function keysOf({ index }: KeySpool): Buffer[] {
-  return [...index.keys.keys()].map((name) => Buffer.from(name, 'latin1'))
 }

@@ -1,8 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 
+import { isInRange, prefixRange } from '#etcd/kv/model.ts'
 import type { KeySpool } from '#etcd/kv/spool.ts'
 import { kindOf, objectText, printableName, type KubernetesObject } from './label.ts'
-import { objectLocation, type ObjectLocation } from './layout.ts'
+import { keyAt, objectLocation, type ObjectLocation } from './layout.ts'
 import { encryptionOf, storedObject, type StoredObject } from './stored.ts'
 
 /** A Kubernetes object with its etcd key. */
@@ -18,30 +19,35 @@ export interface Item extends ObjectLocation {
  * Returns undefined for the keys of other programs. `root` is kube-apiserver's `--etcd-prefix`, such as `/registry/`.
  */
 export function itemOf(root: string, key: Buffer, value: Buffer | undefined): Item | undefined {
-  const location = objectLocation(root, key)
-  if (location === undefined || value === undefined) return undefined
+  if (value === undefined) return undefined
   const object = storedObject(value)
   const encryption = encryptionOf(value)
-  return object === undefined && encryption === '' ? undefined : { ...location, key, object, encryption }
+  const location = object === undefined && encryption === '' ? undefined : objectLocation(root, key)
+  return location && { ...location, key, object, encryption }
 }
 
-/** The Kubernetes objects in a spool (a local copy of etcd's keys), except those with a lease, such as Events. */
+/**
+ * The Kubernetes objects in a spool (a local copy of etcd's keys), in key order, except those with a lease, such as
+ * Events.
+ */
 export async function readItems(
   root: string,
   spool: KeySpool,
   isWanted: (value: Buffer) => unknown = () => true,
 ): Promise<Item[]> {
   const items: Item[] = []
+  const belowRoot = prefixRange(keyAt(root, ''))
   let count = 0
-  for (const [name, spooled] of spool.index.keys) {
-    if (spooled.hasLease || !name.startsWith(root)) continue
+  for (const [id, spooled] of spool.entries()) {
     // Yield to the event loop, which signals and SSH keep-alives need.
     if (++count % 1000 === 0) await nextTurn()
+    const key = spool.ids.key(id)
+    if (spooled.hasLease || !isInRange(belowRoot, key)) continue
     const value = spool.value(spooled)
-    const item = isWanted(value) ? itemOf(root, Buffer.from(name, 'latin1'), value) : undefined
+    const item = isWanted(value) ? itemOf(root, key, value) : undefined
     if (item !== undefined) items.push(item)
   }
-  return items
+  return items.toSorted((a, b) => a.key.compare(b.key))
 }
 
 /** The kind, namespace and name of an object, safe to print. */

@@ -26,7 +26,8 @@ export function kubernetesObject(
 
 /** Makes a name from an object safe to print. */
 export function printableName(text: string): string {
-  return keyText(Buffer.from(text.slice(0, 253)))
+  // Nearly all names are plain, and `keyText` is slow for a million of them.
+  return /^[\w.-]{0,253}$/.test(text) ? text : keyText(Buffer.from(text.slice(0, 253)))
 }
 
 /** The key, and for Kubernetes also `(ConfigMap default/settings)`. */

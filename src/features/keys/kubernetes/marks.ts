@@ -29,12 +29,14 @@ export function hiddenMarks(root: string, pastSpool: KeySpool, revision: number,
   const isDeleted = (key: Buffer): boolean =>
     pastSpool.get(key) !== undefined &&
     (presentSpool.get(key) === undefined || isMarkedSince(root, key, pastSpool, presentSpool))
-  const suspects = [...pastSpool.index.keys]
-    .filter(([name, { modRevision }]) => revision - modRevision < recentRevisions && !presentSpool.index.keys.has(name))
+  const suspects = pastSpool
+    .entries()
+    .filter(([id, { modRevision }]) => revision - modRevision < recentRevisions && presentSpool.byId(id) === undefined)
+    .filter(([, spooled]) => encryptionOf(pastSpool.value(spooled)) !== '')
+    .toArray()
     .toSorted(([, a], [, b]) => b.modRevision - a.modRevision)
-    .flatMap(([name, spooled]) => {
-      const value = pastSpool.value(spooled)
-      const item = encryptionOf(value) === '' ? undefined : itemOf(root, Buffer.from(name, 'latin1'), value)
+    .flatMap(([id, spooled]) => {
+      const item = itemOf(root, pastSpool.ids.key(id), pastSpool.value(spooled))
       // Two cases need no warning: `keys log` finds Helm's mark, and a namespace or CRD is marked before its objects.
       if (item === undefined || recordedRelease(item) !== undefined || containersOf(root, item).some(isDeleted))
         return []

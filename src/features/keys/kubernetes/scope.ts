@@ -1,6 +1,7 @@
 // Finds the keys that a deletion in Kubernetes has removed, and those that it may still remove. Kubernetes first
 // "marks" an object with a `deletionTimestamp`. The deletion then spreads to its dependents, and from a "container" (a
 // namespace or a CRD) to the objects in it. A spool is a temporary file with the keys of one revision.
+import { KeyMap } from '#etcd/kv/key-map.ts'
 import { isInRange } from '#etcd/kv/model.ts'
 import type { KeySpool } from '#etcd/kv/spool.ts'
 import { firstOf, type Selection } from '../selection.ts'
@@ -55,8 +56,11 @@ export async function keepOnlyDeleted(
   )
   const objectNames = new Set(items.map(nameOf))
   // A key that is no Kubernetes object is restored only if it is missing in the later state.
-  for (const name of pastSpool.index.keys.keys())
-    if (objectNames.has(name) ? !toRestore.has(name) : later.index.keys.has(name)) pastSpool.index.keys.delete(name)
+  for (const [id] of pastSpool.entries()) {
+    const key = pastSpool.ids.key(id)
+    const name = key.toString('latin1')
+    if (objectNames.has(name) ? !toRestore.has(name) : later.byId(id) !== undefined) pastSpool.delete(key)
+  }
   const stayDeleted = unmarked
     .filter((item) => deletedLater.has(nameOf(item)) && !toRestore.has(nameOf(item)))
     .map(itemText)
@@ -79,7 +83,7 @@ function withLaterLinks(root: string, item: Item, pastSpool: KeySpool, later: Ke
 /** The keys of the past state that still exist, by what a deletion in progress may do to them. */
 export interface Risk {
   /** The keys that must still exist after the restore, with their revisions. */
-  standing: Map<string, number>
+  standing: KeyMap
   /** The keys that are about to be deleted: marked objects, and Pods whose owner is deleted. */
   going: Set<string>
   /** The marked Pods without an owner, with the time by which their kubelet has deleted them. */
@@ -90,19 +94,24 @@ export interface Risk {
 
 /** Sorts the keys that exist both in the past and now, so that a restore can wait for a deletion in progress to end. */
 export async function keysAtRisk(root: string, pastSpool: KeySpool | undefined, presentSpool: KeySpool): Promise<Risk> {
-  const risk: Risk = { standing: new Map(), going: new Set(), stopping: new Map(), mayContinue: false }
+  const risk: Risk = {
+    standing: new KeyMap(presentSpool.ids),
+    going: new Set(),
+    stopping: new Map(),
+    mayContinue: false,
+  }
   let missingCount = 0
-  for (const [name, { hasLease }] of pastSpool?.index.keys ?? []) {
-    const present = presentSpool.index.keys.get(name)
+  for (const [id, { hasLease }] of pastSpool?.entries() ?? []) {
+    const present = presentSpool.byId(id)
     if (hasLease || present?.hasLease === true) continue
     if (present === undefined) missingCount++
-    else risk.standing.set(name, present.modRevision)
+    else risk.standing.byId.set(id, present.modRevision)
   }
   if (pastSpool === undefined || risk.standing.size === 0) return risk
   const items = await readItems(root, pastSpool)
-  const markedNow = new Map(
-    (await readItems(root, presentSpool, markedObject)).map((item) => [nameOf(item), item.object]),
-  )
+  // Only the marks of `items` matter, so the present values need not be read if there are none.
+  const marked = items.length === 0 ? [] : await readItems(root, presentSpool, markedObject)
+  const markedNow = new Map(marked.map((item) => [nameOf(item), item.object]))
   const isDeleted = (item: Item): boolean =>
     presentSpool.get(item.key) === undefined || (markedNow.has(nameOf(item)) && !isMarked(item.object))
   // The objects that were deleted or marked since then, except routinely by controllers, and all that depends on them.
@@ -112,13 +121,13 @@ export async function keysAtRisk(root: string, pastSpool: KeySpool | undefined, 
   )
   for (const item of items) {
     const name = nameOf(item)
-    if (!risk.standing.has(name)) continue
+    if (!risk.standing.has(item.key)) continue
     const isRoutinePod = item.resource === 'pods' && isRoutine(item)
     if (doomed.has(item)) risk.mayContinue = true
     // Do not expect a key to stay if it is marked, or if a controller may delete it in its normal work. Among the
     // doomed objects, the latter applies only to Pods.
     if (doomed.has(item) ? markedNow.has(name) || isRoutinePod : markedNow.has(name) || isRoutine(item)) {
-      risk.standing.delete(name)
+      risk.standing.delete(item.key)
       if (doomed.has(item)) risk.going.add(name)
     }
     // The restore must wait until a marked Pod is deleted: a kubelet does not restart a Pod that it has begun to stop,

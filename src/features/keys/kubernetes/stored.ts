@@ -62,12 +62,12 @@ interface Details {
  */
 export function storedObject(value: Buffer): StoredObject | undefined {
   try {
-    if (value.toString('latin1', 0, 4) === 'k8s\0') {
+    if (beginsWith(value, protobufTag)) {
       const envelope = inProtobuf(new ProtobufMessage(value.subarray(4)))
       return objectOf(envelope.part(1, 'typeMeta'), envelope.part(2, 'raw'))
     }
-    const isCbor = value.subarray(0, 3).equals(cborTag)
-    if (!isCbor && !value.includes('"apiVersion"')) return undefined
+    const isCbor = beginsWith(value, cborTag)
+    if (!isCbor && !value.includes(apiVersionName)) return undefined
     const object = isCbor ? inCbor(value.subarray(3)) : inJson(JSON.parse(value.toString()))
     return objectOf(object, object)
   } catch (error) {
@@ -78,7 +78,7 @@ export function storedObject(value: Buffer): StoredObject | undefined {
 
 /** Returns the object if its deletion has begun. It skips parsing JSON that cannot have a mark, which saves time. */
 export function markedObject(value: Buffer): StoredObject | undefined {
-  const isJson = value.toString('latin1', 0, 1) === '{'
+  const isJson = value[0] === openingBrace
   if (isJson && !value.includes('"deletionTimestamp"') && !value.includes('"uninstall')) return undefined
   const object = storedObject(value)
   return isMarked(object) ? object : undefined
@@ -108,10 +108,21 @@ export function haveOtherUids(one: Buffer, other: Buffer): boolean {
 
 /** Returns `k8s:enc:PROVIDER:VERSION:KEY:`, or an empty text if the value is not encrypted. */
 export function encryptionOf(value: Buffer): string {
+  if (!beginsWith(value, encryptionTag)) return ''
   return /^k8s:enc:[^:]+:v\d+:[^:]*:/.exec(value.toString('latin1', 0, 512))?.[0] ?? ''
 }
 
+const protobufTag = Buffer.from('k8s\0')
 const cborTag = Buffer.of(0xd9, 0xd9, 0xf7)
+const encryptionTag = Buffer.from('k8s:enc:')
+const apiVersionName = Buffer.from('"apiVersion"')
+const openingBrace = 0x7b
+
+/** This runs several times for each of a million values, so it creates no string or buffer. */
+function beginsWith(value: Buffer, tag: Buffer): boolean {
+  for (let index = 0; index < tag.length; index++) if (value[index] !== tag[index]) return false
+  return true
+}
 
 function objectOf(type: ObjectFields, object: ObjectFields): StoredObject | undefined {
   const apiVersion = type.text(1, 'apiVersion')

@@ -1,5 +1,5 @@
 import type { KeyEvent } from '#etcd/kv/model.ts'
-import type { ChangeKind } from '../compare.ts'
+import { changeKinds, type ChangeKind } from '../compare.ts'
 
 /**
  * A row of `keys log`: the keys that had the same kind of change in the revisions `from` to `to`. That is one revision,
@@ -21,28 +21,31 @@ export interface KeyChange {
 /** From this number of keys on, a change is large. */
 export const minKeysOfLargeChange = 10
 
-/** Summarizes the events by revision and kind, without their values. `events` must have complete revisions. */
+/**
+ * Summarizes the events by revision and kind, without their values. Adds to `changes`, which has the summary of all
+ * earlier events, and returns it.
+ */
 export function changesIn(
   events: readonly KeyEvent[],
   isHeartbeatEvent: (event: KeyEvent) => boolean = () => false,
+  changes: KeyChange[] = [],
 ): KeyChange[] {
-  const changes = new Map<string, KeyChange>()
   for (const event of events) {
     const { type, version, modRevision, key } = event
     const kind = type === 'delete' ? 'deleted' : version === 1 ? 'created' : 'changed'
-    const id = `${modRevision} ${kind}`
     const name = key.toString('latin1')
-    const { count = 0, common = name, isHeartbeat = true } = changes.get(id) ?? {}
-    changes.set(id, {
-      kind,
-      from: modRevision,
-      to: modRevision,
-      count: count + 1,
-      common: commonOf(common, name),
-      isHeartbeat: isHeartbeatEvent(event) && isHeartbeat,
-    })
+    const isHeartbeat = isHeartbeatEvent(event)
+    // A revision has at most one change of each kind.
+    const change = changes.slice(-changeKinds.length).find((each) => each.from === modRevision && each.kind === kind)
+    if (change === undefined)
+      changes.push({ kind, from: modRevision, to: modRevision, count: 1, common: name, isHeartbeat })
+    else {
+      change.count++
+      change.common = commonOf(change.common, name)
+      change.isHeartbeat &&= isHeartbeat
+    }
   }
-  return [...changes.values()]
+  return changes
 }
 
 /**

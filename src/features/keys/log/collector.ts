@@ -25,7 +25,7 @@ export class ChangeCollector {
     this.history = new History(selection.root)
   }
 
-  /** Takes whole revisions, in their order. */
+  /** Takes the events in their order. */
   add(events: readonly KeyEvent[]): void {
     // Events of keys that a client writes all the time, or that expire by themselves.
     const heartbeats = new Set<KeyEvent>()
@@ -42,7 +42,7 @@ export class ChangeCollector {
       } else if (event.version > 1 || isLeased) this.#tick(name, event.modRevision)
     }
     const selected = events.filter(({ key }) => isInSet(this.#selection, key))
-    for (const change of changesIn(selected, (event) => heartbeats.has(event))) this.changes.push(change)
+    changesIn(selected, (event) => heartbeats.has(event), this.changes)
   }
 
   #tick(name: string, revision: number): void {

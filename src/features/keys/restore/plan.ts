@@ -1,6 +1,8 @@
 import { DeployError, refusedError, usageError } from '#base/errors.ts'
 import { suggest } from '#base/suggest.ts'
 import { task } from '#engine/task.ts'
+import type { KeyMap } from '#etcd/kv/key-map.ts'
+import { NumberMap } from '#etcd/kv/number-map.ts'
 import { spanText, timeText, type Moment } from '#etcd/moment.ts'
 import { generationOf, findPast, readPresentKeys, reportTimeOf, pastSourceText, type Past } from '#features/past/api.ts'
 import { keyText } from '../key-text.ts'
@@ -16,8 +18,8 @@ import { nothingLeftOut } from './left-out.ts'
 import { Preview } from './preview.ts'
 import { awaitQuiet, type Sleep } from './quiet.ts'
 import { coversOwners, readKeyRestoreRequest, type KeyRestoreRequest, type KeyRestoreOptions } from './request.ts'
-import { restoreSteps, undoSteps } from './steps.ts'
-import { UndoFile, type Remarks, type UnchangedKeys } from './undo-file.ts'
+import { restoreSteps, undoSteps, type KeyWrite } from './steps.ts'
+import { UndoFile, type Remarks } from './undo-file.ts'
 
 /** The writes of a `keys restore`, and what to tell the user about them. */
 export interface KeyRestorePlan {
@@ -29,7 +31,9 @@ export interface KeyRestorePlan {
   remarks: Remarks
   isResumed: boolean
   /** The keys that need no write, and must still exist at the end. */
-  standing: UnchangedKeys
+  standing: KeyMap
+  /** For the index of each step that puts a key, the ID of that key in `standing.ids`. */
+  puts: NumberMap
   /** A client was still deleting the selected keys at the end of the wait. */
   isStillDeleting: boolean
   /** The revision that is restored, if it came from etcd's history. */
@@ -106,6 +110,14 @@ export async function newKeyRestorePlan(
   const { standing } = present.risk
   if (!(restoreSource instanceof UndoFile))
     remarks.cautions.push(...hiddenMarks(root, restoreSource.spool, restoreSource.source.revision, present.spool))
+  const puts = new NumberMap(Uint32Array)
+  async function* noting(steps: AsyncIterable<KeyWrite>): AsyncGenerator<KeyWrite> {
+    for await (const step of steps) {
+      if (step.after !== undefined) puts.set(preview.count, standing.ids.add(step.key))
+      preview.add(step)
+      yield step
+    }
+  }
   const file = await task(session.emit, { id: 'plan', what: 'plan the writes' }, async () => {
     const { spool: presentSpool } = present
     const steps =
@@ -126,18 +138,23 @@ export async function newKeyRestorePlan(
       remarks,
       allowsUndecryptable: options.allowUndecryptable === true,
     })
-    return UndoFile.write(session.state.snapshotFolder(), header, preview.counting(ordered), remarks, standing)
+    return UndoFile.write(session.state.snapshotFolder(), header, noting(ordered), remarks, standing)
   })
   const historyRevision =
     'source' in restoreSource && restoreSource.source.kind === 'history' ? restoreSource.source.revision : undefined
-  return { file, preview, remarks, isResumed: false, standing, isStillDeleting, historyRevision }
+  return { file, preview, remarks, isResumed: false, standing, puts, isStillDeleting, historyRevision }
 }
 
 export async function resumedKeyRestorePlan(file: UndoFile, selection: Selection): Promise<KeyRestorePlan> {
   const { outcomes, remarks } = await file.progress()
   const preview = new Preview(selection)
-  for await (const step of file.steps()) if (!outcomes.has(step.index)) preview.add(step)
-  return { file, preview, remarks, isResumed: true, standing: await file.standing(), isStillDeleting: false }
+  const standing = await file.standing()
+  const puts = new NumberMap(Uint32Array)
+  for await (const step of file.steps()) {
+    if (step.after !== undefined) puts.set(step.index, standing.ids.add(step.key))
+    if (!outcomes.has(step.index)) preview.add(step)
+  }
+  return { file, preview, remarks, isResumed: true, standing, puts, isStillDeleting: false }
 }
 
 export function begunText({ header }: UndoFile): string {
@@ -160,7 +177,7 @@ async function checkedPast(search: KeySearch, target: RestoreTarget): Promise<Pa
     })
   if (target.kind === 'revision')
     await reportTimeOf(session, generationOf(await member.timeline(), target), target.revision)
-  if (past.spool.index.keys.size > 0) return past
+  if (past.spool.size > 0) return past
   const what = namespace === undefined ? 'the prefix, in which * is no wildcard' : 'the namespace, --etcd-prefix'
   // A gap of the journal is a likelier cause than a mistyped prefix.
   const advice = await (namespace === undefined

@@ -72,14 +72,6 @@ export class Preview {
       tally.directories.set(directoryName, { example: label(), count: 1 })
   }
 
-  /** Passes the steps on unchanged, and adds each to the preview. */
-  async *counting(steps: AsyncIterable<KeyWrite>): AsyncGenerator<KeyWrite> {
-    for await (const step of steps) {
-      this.add(step)
-      yield step
-    }
-  }
-
   lines(): string[] {
     return actions.flatMap((action) => {
       const tally = this.#tallies.get(action)

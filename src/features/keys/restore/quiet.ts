@@ -3,6 +3,7 @@ import type { Emit } from '#engine/events.ts'
 import { task } from '#engine/task.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
+import { KeyMap } from '#etcd/kv/key-map.ts'
 import { spanText } from '#etcd/moment.ts'
 import type { Session } from '#session/session.ts'
 import type { Risk } from '../kubernetes/scope.ts'
@@ -36,37 +37,40 @@ export async function awaitQuiet(
   risk: Pick<Risk, 'standing' | 'going' | 'stopping'>,
 ): Promise<boolean> {
   const about = { id: 'quiet', what: 'wait until no more keys are deleted' }
-  const remaining = new Set([...risk.standing.keys(), ...risk.going])
-  // The keys that have been marked or deleted during the wait.
-  const touched = new Set<string>()
+  const atRiskCount = risk.standing.size + risk.going.size
+  // The keys that have been marked or deleted during the wait, and those deleted, each with the revision.
+  const touched = new KeyMap(risk.standing.ids)
+  const deleted = new KeyMap(risk.standing.ids)
+  const remains = (key: Buffer): boolean =>
+    (risk.standing.has(key) || risk.going.has(key.toString('latin1'))) && !deleted.has(key)
   /** Returns true if a deletion has made progress. */
   const poll = async (): Promise<boolean> => {
     const from = revision + 1
-    // This difference grows with each first mark and with each deletion.
-    const before = touched.size - remaining.size
+    // This sum grows with each first mark and with each deletion.
+    const before = touched.size + deleted.size
     ;({ revision } = await kv.head())
     try {
       for await (const events of kv.events(from, revision))
-        for (const { type, key, value } of events) {
-          const name = key.toString('latin1')
-          if (!remaining.has(name) || (type === 'put' && markedObject(value) === undefined)) continue
-          touched.add(name)
-          if (type === 'delete') remaining.delete(name)
+        for (const { type, key, value, modRevision } of events) {
+          if (!remains(key) || (type === 'put' && markedObject(value) === undefined)) continue
+          touched.set(key, modRevision)
+          if (type === 'delete') deleted.set(key, modRevision)
         }
     } catch (error) {
       // The events are lost, so assume that the deletion continues.
       if (failedWith(error, 'compacted')) return true
       throw error
     }
-    return touched.size - remaining.size > before
+    return touched.size + deleted.size > before
   }
   const hasEnded = await task(emit, about, async () => {
     let quietMs = 0
     let neededMs = minQuietMs
     for (let waitedMs = 0; waitedMs < limitMs; waitedMs += pollMs) {
       const isStopping =
-        waitedMs < maxGraceMs && [...risk.stopping].some(([name, endMs]) => remaining.has(name) && Date.now() < endMs)
-      if (remaining.size === 0 || (quietMs >= neededMs && !isStopping)) return true
+        waitedMs < maxGraceMs &&
+        [...risk.stopping].some(([name, endMs]) => remains(Buffer.from(name, 'latin1')) && Date.now() < endMs)
+      if (deleted.size === atRiskCount || (quietMs >= neededMs && !isStopping)) return true
       await sleep(pollMs)
       quietMs += pollMs
       if (!(await poll())) continue

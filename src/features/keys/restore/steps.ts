@@ -1,5 +1,5 @@
 import type { KeySpool } from '#etcd/kv/spool.ts'
-import { differences } from '../compare.ts'
+import { compareSpools } from '../compare.ts'
 import { kubernetesObject, objectText } from '../kubernetes/label.ts'
 import { haveOtherUids, type StoredObject } from '../kubernetes/stored.ts'
 import { firstOf } from '../selection.ts'
@@ -36,7 +36,8 @@ export async function* restoreSteps(
   remarks: Remarks,
 ): AsyncGenerator<KeyWrite> {
   const replaced: string[] = []
-  for await (const { kind, key, past, present, hasLease } of differences(pastSpool, presentSpool, root)) {
+  const { differences } = await compareSpools(pastSpool, presentSpool, root)
+  for await (const { kind, key, past, present, hasLease } of differences()) {
     if (kind === 'created' && isPartial) continue
     // A key with a lease belongs to the client that renews the lease.
     if (hasLease) leaveOut(remarks, 'leased', key)

@@ -1,4 +1,4 @@
-import { createReadStream, existsSync, readdirSync } from 'node:fs'
+import { appendFileSync, createReadStream, existsSync, readdirSync } from 'node:fs'
 import { open, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
@@ -8,12 +8,15 @@ import { createFile, removePath, renamePath, syncPath } from '#base/durable-file
 import { usageError, type DeployError } from '#base/errors.ts'
 import { prepareSecretFile } from '#base/secret-files.ts'
 import { hasUtf16Mark } from '#base/text-file.ts'
+import { KeyIds } from '#etcd/kv/key-ids.ts'
+import { KeyMap } from '#etcd/kv/key-map.ts'
+import { NumberMap } from '#etcd/kv/number-map.ts'
 import { reservePartFile } from '#transfer/part-files.ts'
 import { nothingLeftOut, reasons, type Omissions } from './left-out.ts'
 import type { KeyWrite } from './steps.ts'
 
 /** The file is read and written in pieces of this size. The header must fit into the first one. */
-const chunkBytes = 2 ** 18
+const chunkBytes = 2 ** 20
 
 const headerSchema = z.object({
   format: z.literal('etcd-deploy keys restore 1'),
@@ -35,11 +38,6 @@ const headerSchema = z.object({
 
 /** The first line of an undo file, which identifies the restore. */
 export type Header = Omit<z.infer<typeof headerSchema>, 'format'>
-/**
- * The keys that exist both in the past and now, and so need no write, with their revisions. Their names are in Latin-1.
- * The restore checks at its end that they still exist.
- */
-export type UnchangedKeys = ReadonlyMap<string, number>
 /** A step, which is one put or delete, with its position in the file. */
 export type NumberedStep = KeyWrite & { index: number }
 
@@ -65,7 +63,7 @@ export interface UndoProgress {
   /** The steps from this one on were never sent. */
   sent: number
   /** The revision at which each step was written, or 0 if another client was faster. */
-  outcomes: Map<number, number>
+  outcomes: NumberMap
   /** The steps whose keys another client has given another value. */
   conflicts: Set<number>
   remarks: Remarks
@@ -93,18 +91,19 @@ export class UndoFile {
 
   /**
    * Saves a plan under a hidden temporary name. Call `begin` to carry it out, or `discard`. Iterating over `steps` may
-   * still add to `remarks`, so these are written afterwards. `standing` has the keys that need no write.
+   * still add to `remarks`, so these are written afterwards. `standing` has the keys that exist both in the
+   * past and now, and so need no write, with their revisions.
    */
   static async write(
     folder: string,
     header: Header,
     steps: AsyncIterable<KeyWrite>,
     remarks: Remarks,
-    standing: UnchangedKeys = new Map(),
+    standing: KeyMap,
   ): Promise<UndoFile> {
     const { path } = await reservePartFile(folder, 'keys.undo', false)
     try {
-      await writeFile(path, textOf(header, steps, remarks, standing), {
+      await writeFile(path, inChunks(linesOf(header, steps, remarks, standing)), {
         mode: prepareSecretFile(path),
         flag: 'wx',
         flush: true,
@@ -121,7 +120,9 @@ export class UndoFile {
     if ((await stat(path).catch(() => undefined))?.isFile() !== true)
       throw usageError(`there is no file ${path}`, whereToFind)
     const start = Buffer.concat(await createReadStream(path, { end: chunkBytes }).toArray())
-    const { data } = headerSchema.safeParse(parsed(start.toString().split('\n', 1)[0] ?? ''))
+    const { data } = headerSchema.safeParse(
+      parsed(start.subarray(0, start.includes('\n') ? start.indexOf('\n') : undefined)),
+    )
     if (data !== undefined) return new UndoFile(path, data)
     throw invalid(path, hasUtf16Mark(start) ? 'it was converted to UTF-16' : 'its first line is not from keys restore')
   }
@@ -155,45 +156,50 @@ export class UndoFile {
 
   async *steps(): AsyncGenerator<NumberedStep> {
     let index = -1
-    for await (const line of this.#lines()) {
-      // Skip the header.
-      if (index++ === -1) continue
-      if (line.trimEnd() === `{"steps":${index - 1}}`) return
-      const { data } = stepSchema.safeParse(parsed(line))
-      if (data === undefined) break
-      const [key, guard, before, after] = data
-      yield { index: index - 1, key: Buffer.from(key, 'base64'), guard, before: bytesOf(before), after: bytesOf(after) }
-    }
-    throw invalid(this.path, `it is damaged or incomplete at line ${index + 1}`)
+    for await (const lines of this.#lines())
+      for (const line of lines) {
+        // Skip the header.
+        if (index++ === -1) continue
+        const { data } = stepSchema.safeParse(parsed(line))
+        if (data === undefined) {
+          if (line.toString().trimEnd() === `{"steps":${index - 1}}`) return
+          throw this.#damagedAt(index)
+        }
+        const [key, guard, before, after] = data
+        yield {
+          index: index - 1,
+          key: Buffer.from(key, 'base64'),
+          guard,
+          before: bytesOf(before),
+          after: bytesOf(after),
+        }
+      }
+    throw this.#damagedAt(index)
   }
 
   async progress(): Promise<UndoProgress> {
     const progress: UndoProgress = {
       sent: 0,
-      outcomes: new Map(),
+      outcomes: new NumberMap(),
       conflicts: new Set(),
       remarks: { ...nothingLeftOut(), cautions: [] },
     }
-    for await (const line of this.#lines()) {
-      // A line that a crash has cut off is skipped.
-      const entry = line.startsWith('{') ? entrySchema.safeParse(parsed(line)).data : undefined
-      if (entry === undefined) continue
-      if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
-      else if ('leftOut' in entry)
-        progress.remarks = { ...entry, leftOut: { ...progress.remarks.leftOut, ...entry.leftOut } }
-      else if ('conflicts' in entry) for (const index of entry.conflicts) progress.conflicts.add(index)
-      else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
-    }
+    for await (const entries of this.#entries('{', entrySchema))
+      for (const entry of entries) {
+        if ('sent' in entry) progress.sent = Math.max(progress.sent, entry.sent)
+        else if ('leftOut' in entry)
+          progress.remarks = { ...entry, leftOut: { ...progress.remarks.leftOut, ...entry.leftOut } }
+        else if ('conflicts' in entry) for (const index of entry.conflicts) progress.conflicts.add(index)
+        else for (const index of entry.indexes) progress.outcomes.set(index, entry.revision)
+      }
     return progress
   }
 
   /** Reads the keys that needed no write. Files that etcd-deploy 1.1.0 or earlier has written list none. */
-  async standing(): Promise<UnchangedKeys> {
-    const standing = new Map<string, number>()
-    for await (const line of this.#lines()) {
-      const entry = line.startsWith('[null,') ? standingSchema.safeParse(parsed(line)).data : undefined
-      if (entry !== undefined) standing.set(entry[1], entry[2])
-    }
+  async standing(): Promise<KeyMap> {
+    const standing = new KeyMap(new KeyIds())
+    for await (const entries of this.#entries('[null,', standingSchema))
+      for (const [, name, revision] of entries) standing.set(Buffer.from(name, 'latin1'), revision)
     return standing
   }
 
@@ -205,9 +211,9 @@ export class UndoFile {
     const handle: FileHandle = await open(this.path, 'a')
     try {
       // End a line that a crash may have cut off.
-      await handle.appendFile('\n')
+      appendFileSync(handle.fd, '\n')
       return await work(async (entry) => {
-        await handle.appendFile(`${JSON.stringify(entry)}\n`)
+        appendFileSync(handle.fd, `${JSON.stringify(entry)}\n`)
         if ('sent' in entry) await handle.datasync()
       })
     } finally {
@@ -215,25 +221,53 @@ export class UndoFile {
     }
   }
 
-  /** Unlike readline, this reads only as fast as the caller takes the lines. */
-  async *#lines(): AsyncGenerator<string> {
-    let rest = ''
-    for await (const text of createReadStream(this.path, { encoding: 'utf8', highWaterMark: chunkBytes })) {
-      const lines = (rest + String(text)).split(/\r?\n/)
-      rest = lines.pop() ?? ''
-      if (rest.length > longestLine) throw invalid(this.path, 'one of its lines is too long')
-      yield* lines
+  /** Parses the lines that begin with this text, and skips the invalid ones, such as one that a crash has cut off. */
+  async *#entries<T>(beginning: string, schema: z.ZodType<T>): AsyncGenerator<Iterable<T>> {
+    const wanted = Buffer.from(beginning)
+    for await (const lines of this.#lines())
+      yield lines
+        .filter((line) => wanted.every((byte, index) => line[index] === byte))
+        .map((line) => schema.safeParse(parsed(line)).data)
+        .filter((entry) => entry !== undefined)
+  }
+
+  /** Yields the lines of each chunk. They are only valid until the next chunk, as all share one buffer. */
+  async *#lines(): AsyncGenerator<IteratorObject<Buffer>> {
+    await using handle = await open(this.path)
+    let buffer = Buffer.allocUnsafeSlow(chunkBytes)
+    // The buffer begins with so many bytes of an incomplete line.
+    let restBytes = 0
+    for (;;) {
+      if (restBytes > longestLine) throw invalid(this.path, 'one of its lines is too long')
+      if (restBytes === buffer.length) buffer = Buffer.concat([buffer], 2 * buffer.length)
+      const { bytesRead } = await handle.read(buffer, restBytes, buffer.length - restBytes)
+      const filled = buffer.subarray(0, restBytes + bytesRead)
+      const lastEnd = bytesRead === 0 ? filled.length : filled.lastIndexOf(newline)
+      if (lastEnd !== -1) yield split(filled.subarray(0, lastEnd))
+      if (bytesRead === 0) return
+      restBytes = filled.copy(buffer, 0, lastEnd + 1)
     }
-    yield rest
+  }
+
+  #damagedAt(index: number): DeployError {
+    return invalid(this.path, `it is damaged or incomplete at line ${index + 1}`)
   }
 }
 
+const newline = 0x0a
+
+function* split(lines: Buffer): Generator<Buffer> {
+  let begin = 0
+  for (let end; (end = lines.indexOf(newline, begin)) !== -1; begin = end + 1) yield lines.subarray(begin, end)
+  yield lines.subarray(begin)
+}
+
 const stepSchema = z.tuple([z.string().min(1), z.int().min(0), z.string().nullable(), z.string().nullable()])
-/** A key that needs no write, and its revision. The leading `null` distinguishes the line from a step. */
-const standingSchema = z.tuple([z.null(), z.string(), z.int()])
+/** A key that needs no write, in Latin-1, and its revision. The leading `null` distinguishes the line from a step. */
+const standingSchema = z.tuple([z.null(), z.string(), z.int().min(0)])
 const entrySchema = z.union([
   z.object({ sent: z.int() }),
-  z.object({ revision: z.int(), indexes: z.array(z.int()) }),
+  z.object({ revision: z.int().min(0), indexes: z.array(z.uint32()) }),
   z.object({ conflicts: z.array(z.int()) }),
   z.object({
     leftOut: z.record(z.string(), z.int()),
@@ -248,38 +282,51 @@ const entrySchema = z.union([
 const longestLine = 80 * 2 ** 20
 const whereToFind = 'keys restore prints the path of its file, which is in .etcd-deploy/snapshots beside the inventory'
 
-async function* textOf(
+async function* linesOf(
   header: Header,
   steps: AsyncIterable<KeyWrite>,
   remarks: Remarks,
-  standing: UnchangedKeys,
+  standing: KeyMap,
 ): AsyncGenerator<string> {
-  let text = `${JSON.stringify({ format: headerSchema.shape.format.value, ...header })}\n`
+  yield JSON.stringify({ format: headerSchema.shape.format.value, ...header })
   let count = 0
   for await (const { key, guard, before, after } of steps) {
-    text += `${JSON.stringify([key.toString('base64'), guard, before?.toString('base64'), after?.toString('base64')])}\n`
+    yield `[${jsonOf(key)},${guard},${jsonOf(before)},${jsonOf(after)}]`
     count++
-    if (text.length < chunkBytes) continue
-    yield text
-    text = ''
   }
-  text += `{"steps":${count}}\n${JSON.stringify(remarks)}\n`
-  for (const entry of standing) {
-    text += `${JSON.stringify([null, ...entry])}\n`
-    if (text.length < chunkBytes) continue
-    yield text
-    text = ''
+  yield `{"steps":${count}}`
+  yield JSON.stringify(remarks)
+  for (const [key, revision] of standing) yield JSON.stringify([null, key.toString('latin1'), revision])
+}
+
+/** Joins lines in one buffer, because long strings would stay in memory for long. A chunk is valid until the next. */
+async function* inChunks(lines: AsyncIterable<string>): AsyncGenerator<Buffer | string> {
+  const chunk = Buffer.allocUnsafeSlow(chunkBytes)
+  let filled = 0
+  for await (const line of lines) {
+    // A character takes up to three bytes.
+    if (filled + 3 * line.length < chunkBytes) filled += chunk.write(line, filled)
+    else {
+      yield chunk.subarray(0, filled)
+      yield line
+      filled = 0
+    }
+    chunk[filled++] = newline
   }
-  yield text
+  yield chunk.subarray(0, filled)
+}
+
+function jsonOf(bytes: Buffer | undefined): string {
+  return bytes === undefined ? 'null' : `"${bytes.toString('base64')}"`
 }
 
 function bytesOf(text: string | null): Buffer | undefined {
   return text === null ? undefined : Buffer.from(text, 'base64')
 }
 
-function parsed(line: string): unknown {
+function parsed(line: Buffer): unknown {
   try {
-    return JSON.parse(line.trim())
+    return JSON.parse(line.toString().trim())
   } catch {
     return undefined
   }

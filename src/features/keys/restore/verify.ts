@@ -1,11 +1,16 @@
 import pLimit from 'p-limit'
 
 import type { KvClient } from '#etcd/kv/client.ts'
+import { KeyMap } from '#etcd/kv/key-map.ts'
+import { isInRange, prefixRange } from '#etcd/kv/model.ts'
+import { NumberMap } from '#etcd/kv/number-map.ts'
 import { eachKey, type WantedKeys } from '#features/past/api.ts'
+import { keyAt } from '../kubernetes/layout.ts'
 import { markedObject } from '../kubernetes/stored.ts'
 import type { Selection } from '../selection.ts'
 import type { KeyRestorePlan } from './plan.ts'
-import type { UndoFile } from './undo-file.ts'
+
+type Written = Pick<KeyRestorePlan, 'file' | 'standing' | 'puts'>
 
 /**
  * The keys that should exist at the end of a restore, but are deleted, or marked for deletion by a Kubernetes
@@ -20,61 +25,68 @@ export interface Lost {
 
 /**
  * After a restore, finds the keys that a client has deleted meanwhile. While their number grows, it waits and looks
- * again, up to five times. `file` records the writes of the restore, and `standing` has the keys that needed none.
+ * again, up to five times.
  */
 export async function findLost(
   kv: KvClient,
   selection: Selection & WantedKeys,
-  { file, standing }: Pick<KeyRestorePlan, 'file' | 'standing'>,
+  plan: Written,
   wait: () => Promise<void>,
 ): Promise<Lost> {
-  const [written] = await Promise.all([writtenKeys(file), wait()])
-  const expected = new Map([...standing, ...written])
+  const [written] = await Promise.all([writtenKeys(plan), wait()])
   let lostBefore = 0
   for (let round = 1; ; round++) {
-    const lost = await readLostKeys(kv, selection, expected)
-    if (lost.length === lostBefore || round === 5) {
-      const keys = (isWritten: boolean): Buffer[] =>
-        lost.filter((name) => written.has(name) === isWritten).map((name) => Buffer.from(name, 'latin1'))
-      return { again: keys(true), later: keys(false) }
-    }
-    lostBefore = lost.length
+    const lost = await readLostKeys(kv, selection, { standing: plan.standing, written })
+    const count = lost.again.length + lost.later.length
+    if (count === lostBefore || round === 5) return lost
+    lostBefore = count
     await wait()
   }
 }
 
-/** `expected` has, for each key, a revision at which it existed and was not marked for deletion. */
+/** Both maps have, for each key, a revision at which it existed and was not marked for deletion. */
 async function readLostKeys(
   kv: KvClient,
   selection: Selection & WantedKeys,
-  expected: ReadonlyMap<string, number>,
-): Promise<string[]> {
-  const lost: Set<string> = new Set(expected.keys())
-  const changed: string[] = []
+  { standing, written }: Record<'standing' | 'written', KeyMap>,
+): Promise<Lost> {
+  const { ids } = standing
+  const belowRoot = prefixRange(keyAt(selection.root, ''))
+  const intact = new NumberMap(Uint8Array)
+  const changed: number[] = []
   const { revision } = await kv.head()
   await eachKey(kv, selection, { revision, keysOnly: true }, ({ key, createRevision, modRevision }) => {
-    const name = key.toString('latin1')
-    const known = expected.get(name) ?? 0
+    const id = ids.find(key)
+    if (id === undefined) return
+    const known = written.byId.get(id) ?? standing.byId.get(id) ?? 0
     // A key that was created later has been deleted in between.
     if (createRevision > known) return
-    lost.delete(name)
+    intact.set(id, 1)
     // Only a Kubernetes object that has changed since then can have got a mark for deletion, so read just those.
-    if (modRevision > known && name.startsWith(selection.root)) changed.push(name)
+    if (modRevision > known && isInRange(belowRoot, key)) changed.push(id)
   })
-  await pLimit(8).map(changed, async (name) => {
-    const [present] = (await kv.range({ key: Buffer.from(name, 'latin1') })).kvs
-    if (present === undefined || markedObject(present.value) !== undefined) lost.add(name)
+  await pLimit(8).map(changed, async (id) => {
+    const [present] = (await kv.range({ key: ids.key(id) })).kvs
+    if (present === undefined || markedObject(present.value) !== undefined) intact.delete(id)
   })
-  return [...lost]
+  const lostOf = (expected: IteratorObject<number>): Buffer[] =>
+    expected
+      .filter((id) => !intact.has(id))
+      .map((id) => ids.key(id))
+      .toArray()
+  return {
+    again: lostOf(written.byId.keys()),
+    later: lostOf(standing.byId.keys().filter((id) => !written.byId.has(id))),
+  }
 }
 
 /** The keys that this run or an interrupted one has put, each with the revision of that write. */
-async function writtenKeys(file: UndoFile): Promise<Map<string, number>> {
+async function writtenKeys({ file, standing, puts }: Written): Promise<KeyMap> {
   const { outcomes } = await file.progress()
-  const written = new Map<string, number>()
-  for await (const { index, key, after } of file.steps()) {
-    const revision = outcomes.get(index) ?? 0
-    if (revision > 0 && after !== undefined) written.set(key.toString('latin1'), revision)
+  const written = new KeyMap(standing.ids)
+  for (const index of outcomes.keys()) {
+    const [id, revision = 0] = [puts.get(index), outcomes.get(index)]
+    if (id !== undefined && revision > 0) written.byId.set(id, revision)
   }
   return written
 }

@@ -4,6 +4,7 @@ import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
 import type { TxnAnswer } from '#etcd/kv/messages.ts'
 import type { KeyValue, Transaction, Write } from '#etcd/kv/model.ts'
+import { NumberMap } from '#etcd/kv/number-map.ts'
 import { gainsMark } from '../kubernetes/stored.ts'
 import { isSame, requestBytes } from './steps.ts'
 import type { ProgressEntry, NumberedStep, UndoFile } from './undo-file.ts'
@@ -53,7 +54,11 @@ const patienceMs = 60_000
 export async function writeSteps(file: UndoFile, writing: Writing & Hooks): Promise<WriteResult> {
   const { sent: sentByEarlierRuns, outcomes, conflicts: earlierConflicts, remarks } = await file.progress()
   const stepsAfterPause = new Set(remarks.pauses)
-  const result: WriteResult = { written: [...outcomes.values()].filter(Boolean).length, conflicts: [], tooLarge: [] }
+  const result: WriteResult = {
+    written: outcomes.values().reduce((count, revision) => count + Math.sign(revision), 0),
+    conflicts: [],
+    tooLarge: [],
+  }
   if (earlierConflicts.size > 0)
     for await (const { index, key } of file.steps())
       if (earlierConflicts.has(index) && outcomes.get(index) === 0) result.conflicts.push(key)
@@ -96,7 +101,7 @@ export async function writeAgain(
       await recordAny(entry)
       for (const index of entry.indexes) written.add(index)
     }
-    for await (const batch of batchesOf(steps, new Map(), new Set(), writing.limits))
+    for await (const batch of batchesOf(steps, new NumberMap(), new Set(), writing.limits))
       await writeBatch({ ...writing, record, result }, batch, 0)
   })
   return written
@@ -109,7 +114,7 @@ export function batchBytesOf(limits: Limits): number {
 
 async function* batchesOf(
   steps: AsyncIterable<NumberedStep> | Iterable<NumberedStep>,
-  outcomes: ReadonlyMap<number, number>,
+  outcomes: NumberMap,
   stepsAfterPause: ReadonlySet<number>,
   limits: Limits,
 ): AsyncGenerator<NumberedStep[]> {

@@ -10,6 +10,7 @@ import { runJob } from '#etcd/snapshot/run-job.ts'
 import { compactedRevision } from '#etcd/snapshot/snapshot-contents.ts'
 import { withSnapshotFile } from '#etcd/snapshot/snapshot-file.ts'
 import { snapshotStatus, type ReadOptions } from '#etcd/snapshot/snapshot-status.ts'
+import { spoolChanges } from '#etcd/snapshot/spool-range.ts'
 import type { Session } from '#session/session.ts'
 import { reservePartFile } from '#transfer/part-files.ts'
 import type { BackupJson } from '../backups/backup-model.ts'
@@ -103,8 +104,11 @@ async function readSnapshot(
         exitCode: exitCode.refused,
       })
     const spool = newSpool(traced)
-    const input = { descriptor, sizeBytes, range: { range, pattern, traced, revision, spool: spool.descriptor } }
-    spool.index = await runJob('range', input, { signal: options.signal })
+    await runJob(
+      'range',
+      { descriptor, sizeBytes, range: { range, pattern, revision } },
+      { signal: options.signal, onReport: (report) => 'changes' in report && spoolChanges(spool, report.changes) },
+    )
     return {
       source: { ...source, revision, knownAt: null },
       spool,

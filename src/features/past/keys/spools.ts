@@ -9,6 +9,7 @@ import { prepareSecretFile } from '#base/secret-files.ts'
 import type { OnKey } from '#engine/task.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
+import { KeyIds } from '#etcd/kv/key-ids.ts'
 import { isInSet, type KeyRange, type KeySet, type KeyValue } from '#etcd/kv/model.ts'
 import { KeySpool } from '#etcd/kv/spool.ts'
 
@@ -56,24 +57,27 @@ export async function eachKey(
 
 /**
  * Gives `work` a factory of spools. Each file is unlinked at once, so that not even a killed run leaves values behind.
+ * The spools are closed when `work` ends, or else with `owner`.
  */
-export async function withSpools<T>(folder: string, work: (newSpool: NewSpool) => Promise<T>): Promise<T> {
-  const descriptors: number[] = []
+export async function withSpools<T>(
+  folder: string,
+  work: (newSpool: NewSpool) => Promise<T>,
+  owner?: DisposableStack,
+): Promise<T> {
+  using ownStack = new DisposableStack()
+  const ids = new KeyIds()
   try {
     return await work((traced) => {
       const path = join(folder, `.keys-${randomBytes(8).toString('hex')}`)
-      const descriptor = openSync(path, 'wx+', prepareSecretFile(path))
-      descriptors.push(descriptor)
+      const descriptor = (owner ?? ownStack).adopt(openSync(path, 'wx+', prepareSecretFile(path)), closeSync)
       unlinkSync(path)
-      return new KeySpool(descriptor, traced)
+      return new KeySpool(descriptor, ids, traced)
     })
   } catch (cause) {
     const { syscall, message } = cause as NodeJS.ErrnoException
     if (syscall === undefined) throw cause
     const next = 'check the free space and the rights there, then run the same command again'
     throw new DeployError({ message: `the keys could not be stored in ${folder}`, answered: message, next, cause })
-  } finally {
-    for (const descriptor of descriptors) closeSync(descriptor)
   }
 }
 

@@ -10,7 +10,7 @@ import { parseMemberList } from '#etcd/etcdctl-output.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { KvError } from '#etcd/kv/errors.ts'
 import { prefixRange, type Write } from '#etcd/kv/model.ts'
-import { keysDiffOf, diffText } from '#features/keys/diff.ts'
+import { keysDiffOf, diffJson, diffText, type KeysDiffJson } from '#features/keys/diff.ts'
 import { readEvents } from '#features/keys/log/read.ts'
 import { reportResult } from '#features/keys/restore/apply.ts'
 import { newKeyRestorePlan, resumedKeyRestorePlan, type KeyRestorePlan } from '#features/keys/restore/plan.ts'
@@ -350,7 +350,8 @@ describe.each(someReleases)('etcd $version', ({ tarball }) => {
     const diff = await withSpools(etcd.folder, async (newSpool) => {
       const wanted = { kind: 'from', from: file, revision: undefined, skipHashCheck: false } as const
       const past = await readFile(wanted, { range, newSpool }, { onProgress() {} })
-      return keysDiffOf(past, await readPresentKeys(kv, { range, newSpool }), { limit: 9, values: true })
+      const found = await keysDiffOf(past, await readPresentKeys(kv, { range, newSpool }), { limit: 9, values: true })
+      return JSON.parse((await Array.fromAsync(diffJson(found))).join('')) as KeysDiffJson
     })
     expect(diffText(diff)).toContain('changed  s/b\n  - \\x1b[2J\n  + new\n  + lines\n')
 

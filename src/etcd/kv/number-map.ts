@@ -1,0 +1,55 @@
+type Page = Float64Array | Uint32Array | Uint8Array
+
+/**
+ * A map from small whole numbers, such as the IDs of keys, to whole numbers from 0. It takes one element of a typed
+ * array for each entry, where a `Map` takes about 50 bytes.
+ */
+export class NumberMap {
+  /** An element is the value plus 1, or 0 if there is none. */
+  readonly #pages: (Page | undefined)[] = []
+  readonly #Page: new (length: number) => Page
+  #size = 0
+
+  /** The values must be smaller than the largest number that `Page` can hold. */
+  constructor(Page: new (length: number) => Page = Float64Array) {
+    this.#Page = Page
+  }
+
+  get size(): number {
+    return this.#size
+  }
+
+  get(id: number): number | undefined {
+    const element = this.#pages[Math.floor(id / pageLength)]?.[id % pageLength] ?? 0
+    return element === 0 ? undefined : element - 1
+  }
+
+  has(id: number): boolean {
+    return this.get(id) !== undefined
+  }
+
+  set(id: number, value: number): void {
+    const page = (this.#pages[Math.floor(id / pageLength)] ??= new this.#Page(pageLength))
+    if (page[id % pageLength] === 0) this.#size++
+    page[id % pageLength] = value + 1
+  }
+
+  delete(id: number): void {
+    const page = this.#pages[Math.floor(id / pageLength)]
+    if (page === undefined || page[id % pageLength] === 0) return
+    page[id % pageLength] = 0
+    this.#size--
+  }
+
+  /** In ascending order. */
+  *keys(): Generator<number> {
+    for (const [number, page] of this.#pages.entries())
+      if (page !== undefined) for (let at = 0; at < pageLength; at++) if (page[at] !== 0) yield number * pageLength + at
+  }
+
+  *values(): Generator<number> {
+    for (const id of this.keys()) yield this.get(id) ?? 0
+  }
+}
+
+const pageLength = 4096
