@@ -1,6 +1,7 @@
 import type { Secret } from '#base/secret.ts'
 import type { FeatureFiles } from '#deployed/feature-files.ts'
 import type { Change, Stage, Step } from '#engine/playbook.ts'
+import type { DatabasePatch } from '#etcd/snapshot/bbolt-patch.ts'
 import type { SnapshotStatus } from '#etcd/snapshot/snapshot-status.ts'
 import type { Cluster, Node, NodeName } from '#inventory/model.ts'
 import type { ObservedState, ReachedHost } from '#observe/state.ts'
@@ -53,7 +54,7 @@ export type DesiredSnapshot = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha25
    * A patch that gives the uploaded database other users and roles. `head` overwrites the start of the file, and `tail`
    * replaces everything from the offset `tailAt`.
    */
-  patch?: { head: Buffer; tail: Buffer; tailAt: number } | undefined
+  patch?: DatabasePatch | undefined
   /** The hosts that have restored the snapshot in advance, and the `initial-cluster-token` that they have used. */
   prepared?: { token: string; hosts: readonly NodeName[] } | undefined
 }

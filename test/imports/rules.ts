@@ -25,7 +25,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   features:   { imports: ['../playbooks', 'editing', ...upToSession], types: [host, state], packages: [commander, 'age-encryption', 'bcryptjs', 'cborg', 'p-limit', 'tar-stream', 'yaml', 'yauzl', 'zod', '@zxcvbn-ts'] },
   editing:    { imports: upToSession, types: [host] },
   session:    { imports: [state, ...upToSession], types: [host], packages: [commander, 'p-limit', 'zod'] },
-  login:      { imports: upToUi, types: [host, session], packages: ['zod', '@noble/hashes'] },
+  login:      { imports: upToUi, types: [host, session], packages: ['p-limit', 'zod', '@noble/hashes'] },
   snapshots:  { imports: [...upToUi, 'found', 'transfer'], types: [host], packages: ['zod'] },
   found:      { imports: upToDesired, types: [host], packages: ['yaml', 'zod'] },
   transfer:   { imports: [...upToObserve, 'ui/units.ts'], types: [host] },
@@ -43,7 +43,7 @@ export const layers: Readonly<Record<string, Layer>> = {
   binaries:   { types: [model], packages: ['tar-stream', 'undici'] },
   host:       { types: [model], packages: ['p-limit', 'ssh2'] },
   migrations: { imports: ['inventory/lifetimes.ts'], types: [model, 'pki/state.ts'] },
-  base:       { packages: ['@exodus/bytes', 'leven', 'p-limit'] },
+  base:       { packages: ['@exodus/bytes', 'leven'] },
 }
 
 /** The code that opens `pki/` on disk. Only `state` imports it; the others ask `session.state`. */

@@ -1,7 +1,7 @@
 import { BrokenMessage, encodeProtobuf, ProtobufMessage, type Field } from '../kv/protobuf.ts'
 import { BrokenDatabase, type ReadBytes } from './bbolt-bytes.ts'
 import { readMeta } from './bbolt-meta.ts'
-import { replaceBuckets, type DatabasePatch } from './bbolt-patch.ts'
+import { replaceBuckets, type DatabasePatch, type Records } from './bbolt-patch.ts'
 import { BboltDatabase } from './bbolt.ts'
 import { joinPieces } from './changes.ts'
 import { bucketsOf } from './snapshot-contents.ts'
@@ -64,10 +64,14 @@ export function authPatch(read: ReadBytes, sizeBytes: number, store: AuthStore):
   const revision = Buffer.alloc(8)
   revision.writeBigUInt64BE(BigInt(store.revision))
   return replaceBuckets(read, sizeBytes, {
-    auth: Object.entries({ authEnabled: Buffer.of(Number(store.isOn)), authRevision: revision }),
-    authRoles: [...store.roles].map(([name, permissions]) => [name, roleRecord(name, permissions)]),
-    authUsers: [...store.users].map(([name, user]) => [name, userRecord(name, user)]),
+    auth: sorted(Object.entries({ authEnabled: Buffer.of(Number(store.isOn)), authRevision: revision })),
+    authRoles: sorted([...store.roles].map(([name, permissions]) => [name, roleRecord(name, permissions)])),
+    authUsers: sorted([...store.users].map(([name, user]) => [name, userRecord(name, user)])),
   })
+}
+
+function sorted(records: readonly [name: string, value: Buffer][]): Records {
+  return records.map(([name, value]) => [Buffer.from(name), value] as const).toSorted(([a], [b]) => a.compare(b))
 }
 
 /** In the order of etcd's numbers for them. */

@@ -14,9 +14,12 @@ export interface DatabasePatch {
   tailAt: number
   /** The two meta pages, which must be written last. */
   head: Buffer
+  /** `head` and then `tail`, which share its memory. */
+  bytes: Buffer
 }
 
-type Records = readonly (readonly [key: string | Buffer, value: Buffer])[]
+/** In the order of their keys. They are read only once, so a generator can make them one by one. */
+export type Records = Iterable<readonly [key: Buffer, value: Buffer]>
 
 /**
  * Replaces the records of the existing buckets in `buckets`, and adds the records in `appended` after the last one of
@@ -30,18 +33,22 @@ export function replaceBuckets(
 ): DatabasePatch {
   const meta = readNewestMeta(read, sizeBytes)
   const tailAt = meta.pages * meta.pageSize
-  const head: Buffer[] = []
-  const tail: Buffer[] = []
-  const writer = new DatabaseWriter((page, position) => (position < tailAt ? head : tail).push(page), meta, meta)
+  const headBytes = 2 * meta.pageSize
+  // This grows in place. Joining the pages at the end would take twice the memory.
+  const memory = new ArrayBuffer(headBytes, { maxByteLength: maxPatchBytes })
+  const put = (page: Buffer, position: number): void => {
+    const offset = position < tailAt ? position : headBytes + position - tailAt
+    memory.resize(Math.max(memory.byteLength, offset + page.length))
+    new Uint8Array(memory).set(page, offset)
+  }
+  const writer = new DatabaseWriter(put, meta, meta)
   const database = new BboltDatabase(read, meta)
   const replaced = new Map(Object.entries(buckets))
   const added = new Map(Object.entries(appended))
   database.each(database.root(), ({ key, sizeBytes: size, value, bucket }) => {
     if (size > meta.pageSize) throw new BrokenDatabase('one of its buckets is damaged')
     const name = key.toString('latin1')
-    const records = (replaced.get(name) ?? added.get(name))?.map(
-      ([text, record]) => [Buffer.from(text), record] as const,
-    )
+    const records = replaced.get(name) ?? added.get(name)
     if (records === undefined) return writer.keep(key, joinPieces(size, value))
     // To append, only the path from the bucket's root to its last leaf, its right edge, must be written again.
     const edge = added.has(name) ? database.rightEdge(bucket()) : undefined
@@ -49,12 +56,18 @@ export function replaceBuckets(
       // A bucket without branches is small, and is written again.
       if (edge?.branches.length === 0)
         database.each(edge.leaf, (old) => add(old.key, joinPieces(old.sizeBytes, old.value)))
-      for (const each of records.toSorted(([a], [b]) => a.compare(b))) add(...each)
+      for (const each of records) add(...each)
     }
     writer.bucket(name, fill, edge?.branches)
   })
   writer.finish()
-  return { head: Buffer.concat(head), tail: Buffer.concat(tail), tailAt }
+  return patchOf(Buffer.from(memory, 0, memory.byteLength), headBytes, tailAt)
+}
+
+const maxPatchBytes = 2 ** 32
+
+function patchOf(bytes: Buffer, headBytes: number, tailAt: number): DatabasePatch {
+  return { bytes, head: bytes.subarray(0, headBytes), tail: bytes.subarray(headBytes), tailAt }
 }
 
 /** Calls `patch` with the database as `earlier` leaves it, and returns both patches as one. */
@@ -71,5 +84,5 @@ export function combinePatches(
     return position < head.length ? head.subarray(position, position + length) : read(position, length)
   }
   const later = patch(patched, tailAt + tail.length)
-  return later === undefined ? earlier : { head: later.head, tail: Buffer.concat([tail, later.tail]), tailAt }
+  return later === undefined ? earlier : patchOf(Buffer.concat([later.head, tail, later.tail]), head.length, tailAt)
 }

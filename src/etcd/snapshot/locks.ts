@@ -31,11 +31,13 @@ export function lockOf({ key, value, lease, createRevision, version }: Omit<KeyV
 
 /** Returns the TTL of each lease. Reads no keys. Like all readers here, it throws `BrokenDatabase`. */
 export function storedTtls(read: ReadBytes, sizeBytes: number): Map<bigint, number> {
-  return new Map(leasesIn(read, sizeBytes).map(({ id, ttlS }) => [id, ttlS]))
+  const ttls = new Map<bigint, number>()
+  eachLease(read, sizeBytes, ({ id, ttlS }) => ttls.set(id, ttlS))
+  return ttls
 }
 
 export function onlyShortLeases(ttls: ReadonlyMap<bigint, number>): Map<bigint, number> {
-  return new Map([...ttls].filter(([, ttlS]) => ttlS <= maxLockTtlS))
+  return new Map(ttls.entries().filter(([, ttlS]) => ttlS <= maxLockTtlS))
 }
 
 export function shortLeases(read: ReadBytes, sizeBytes: number): Map<bigint, number> {
@@ -88,30 +90,41 @@ export function removalPatch(
   const deleted = changesAfter(read, sizeBytes, last.revision - 2).filter(({ lease }) => lease === 0n)
   const deletedKeys = new Set(deleted.map(({ key }) => key))
   const keysToDelete = keys.filter((key) => !deletedKeys.has(key))
-  const storedLeases = leases.size === 0 ? [] : leasesIn(read, sizeBytes)
-  if (keysToDelete.length === 0 && !storedLeases.some(({ id }) => leases.has(id))) return undefined
+  const newIds = new Map(moves.values().map(({ lock, to }) => [lock.lease, to]))
+  // Each lease's key and record in one text, as two buffers would take several times the memory.
+  const remainingLeases: string[] = []
+  let endsLease = false
+  if (leases.size > 0)
+    eachLease(read, sizeBytes, ({ id, ttlS, record }) => {
+      endsLease ||= leases.has(id)
+      const newId = newIds.get(id)
+      if (newId !== undefined || !leases.has(id))
+        remainingLeases.push(Buffer.concat(newId === undefined ? record : leaseRecord(newId, ttlS)).toString('latin1'))
+    })
+  if (keysToDelete.length === 0 && !endsLease) return undefined
   // etcdutl raises the revision in a restore by writing an empty record, and marks all before it as compacted. If that
   // record is the last one, add the deletions to its revision, so that the keys cannot be read at any.
   const [revision, firstSubRevision] = last.isEmpty
     ? [last.revision, last.subRevision + 1]
     : [storedRevision(read, sizeBytes) + 1, 0]
-  const changes = [
-    ...keysToDelete.map((key) => ({ isDeletion: true, record: encodeProtobuf([[1, Buffer.from(key, 'latin1')]]) })),
-    ...moves.map(({ lock, to }) => ({ isDeletion: false, record: movedRecord(lock, to, revision) })),
-  ].map(
-    ({ isDeletion, record }, index) => [revisionKey(revision, firstSubRevision + index, isDeletion), record] as const,
-  )
-  const newIds = new Map(moves.map(({ lock, to }) => [lock.lease, to]))
-  const remainingLeases = storedLeases.flatMap(({ id, ttlS, record }) => {
-    const newId = newIds.get(id)
-    if (newId !== undefined) return [leaseRecord(newId, ttlS)]
-    return leases.has(id) ? [] : [record]
-  })
+  function* changes(): Generator<[Buffer, Buffer]> {
+    let subRevision = firstSubRevision
+    for (const key of keysToDelete)
+      yield [revisionKey(revision, subRevision++, true), encodeProtobuf([[1, Buffer.from(key, 'latin1')]])]
+    for (const { lock, to } of moves) yield [revisionKey(revision, subRevision++), movedRecord(lock, to, revision)]
+  }
+  const leaseRecords = remainingLeases
+    .toSorted()
+    .values()
+    .map((text) => {
+      const bytes = Buffer.from(text, 'latin1')
+      return [bytes.subarray(0, leaseKeyBytes), bytes.subarray(leaseKeyBytes)] as const
+    })
   return replaceBuckets(
     read,
     sizeBytes,
-    leases.size === 0 ? {} : { lease: remainingLeases },
-    changes.length === 0 ? {} : { key: changes },
+    leases.size === 0 ? {} : { lease: leaseRecords },
+    keysToDelete.length + moves.length === 0 ? {} : { key: changes() },
   )
 }
 
@@ -122,7 +135,7 @@ function movedRecord({ key, value, createRevision, version }: Lock, lease: bigin
 }
 
 function leaseRecord(id: bigint, ttlS: number): [Buffer, Buffer] {
-  const key = Buffer.alloc(8)
+  const key = Buffer.alloc(leaseKeyBytes)
   key.writeBigInt64BE(id)
   // oxfmt-ignore
   return [key, encodeProtobuf([[1, id], [2, ttlS]])]
@@ -131,17 +144,22 @@ function leaseRecord(id: bigint, ttlS: number): [Buffer, Buffer] {
 /** A lease's record has only three numbers: its ID (field 1), its TTL (field 2), and the remaining time. */
 const maxLeaseRecordBytes = 100
 
-function leasesIn(read: ReadBytes, sizeBytes: number): { id: bigint; ttlS: number; record: [Buffer, Buffer] }[] {
-  const leases: ReturnType<typeof leasesIn> = []
+const leaseKeyBytes = 8
+
+function eachLease(
+  read: ReadBytes,
+  sizeBytes: number,
+  take: (lease: { id: bigint; ttlS: number; record: [Buffer, Buffer] }) => unknown,
+): void {
   const { database, bucket } = openBucket(read, sizeBytes, 'lease')
-  if (bucket !== undefined)
-    database.each(bucket, ({ key, sizeBytes: size, value }) => {
-      if (size > maxLeaseRecordBytes) throw new BrokenDatabase('one of its leases is damaged')
-      const stored = joinPieces(size, value)
-      const lease = parseMessage(stored)
-      leases.push({ id: lease.bigint(1), ttlS: lease.number(2), record: [key, stored] })
-    })
-  return leases
+  if (bucket === undefined) return
+  database.each(bucket, ({ key, sizeBytes: size, value }) => {
+    if (key.length !== leaseKeyBytes || size > maxLeaseRecordBytes)
+      throw new BrokenDatabase('one of its leases is damaged')
+    const stored = joinPieces(size, value)
+    const lease = parseMessage(stored)
+    take({ id: lease.bigint(1), ttlS: lease.number(2), record: [key, stored] })
+  })
 }
 
 /** Visits the changes of all keys from the revision `from` on. Skips the empty record that a restore writes. */

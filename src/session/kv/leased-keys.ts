@@ -1,7 +1,7 @@
 import { inParallel } from '#base/in-parallel.ts'
 import type { KvClient } from '#etcd/kv/client.ts'
 import { failedWith } from '#etcd/kv/errors.ts'
-import { allKeys } from '#etcd/kv/model.ts'
+import { allKeys, type KeyValue } from '#etcd/kv/model.ts'
 import { lockOf, maxLockTtlS, type Lock } from '#etcd/snapshot/locks.ts'
 
 /** A member, and how to read many keys from it. */
@@ -21,20 +21,35 @@ const parallelTransactions = 4
 
 /**
  * Reads the named keys: a few with one request each, and many in transactions. Above its quota, etcd before 3.5.7
- * refuses even a transaction that only reads.
+ * refuses even a transaction that only reads. `known` has earlier states of keys, and only saves memory.
  */
-export async function readNamedKeys({ kv, batchSize }: KeyReader, names: Iterable<string>): Promise<Lock[]> {
-  const keys = [...new Set(names)].map(latin1KeyBytes)
+export async function readNamedKeys(
+  { kv, batchSize }: KeyReader,
+  names: Iterable<string>,
+  known: ReadonlyMap<string, Lock> = new Map(),
+): Promise<Lock[]> {
+  const keys = [...new Set(names)]
+  const asLocks = (found: readonly KeyValue[]): Lock[] => found.map((each) => sharingMemory(lockOf(each), known))
   const readEach = async (): Promise<Lock[]> =>
-    (await inParallel(keys, (key) => kv.range({ key }))).flatMap(({ kvs }) => kvs.map(lockOf))
+    (await inParallel(keys, async (key) => asLocks((await kv.range({ key: latin1KeyBytes(key) })).kvs))).flat()
   if (keys.length <= maxSingleRequests) return readEach()
   const batches = Map.groupBy(keys, (_, index) => Math.floor(index / batchSize)).values()
+  const readBatch = async (batch: string[]): Promise<Lock[]> => asLocks(await kv.getAll(batch.map(latin1KeyBytes)))
   try {
-    return (await inParallel(batches, (batch) => kv.getAll(batch), parallelTransactions)).flat().map(lockOf)
+    return (await inParallel(batches, readBatch, parallelTransactions)).flat()
   } catch (error) {
     if (!failedWith(error, 'no-space')) throw error
     return readEach()
   }
+}
+
+/** Returns an equal lock that takes no memory for what `known` has already. */
+function sharingMemory(lock: Lock, known: ReadonlyMap<string, Lock>): Lock {
+  const other = known.get(lock.key)
+  if (other?.value !== lock.value) return lock
+  const { lease, createRevision, version } = lock
+  const isSame = other.lease === lease && other.createRevision === createRevision && other.version === version
+  return isSame ? other : { ...other, lease, createRevision, version }
 }
 
 /**
@@ -54,18 +69,21 @@ export async function listLockedKeys(
   const isScanFaster = areMany && reader.sizeBytes < bytesForLease * leases.length
   // Give the scan only half of the time. On a slow connection, the requests for each lease need the other half.
   const scanned = isScanFaster ? await scanLeasedKeys(reader, endMs - maxListingMs / 2) : undefined
+  const keys: string[] = []
+  let isComplete = true
   let done = 0
-  const lists = await inParallel(scanned?.keys() ?? leases, async (id) => {
-    if (Date.now() > endMs) return undefined
+  await inParallel(scanned?.keys() ?? leases, async (id) => {
+    if (!(isComplete &&= Date.now() <= endMs)) return
     if (++done % 1000 === 0) onState(`${done} of ${scanned?.size ?? leases.length} leases`)
     // Use the restored TTLs only if there are many leases: a client that chooses its own lease IDs may have granted the
     // same ID again, with another TTL.
     const ttlS = ttls.get(id) ?? (areMany ? restoredTtls?.get(id) : undefined) ?? (await kv.leaseTtl(id)) ?? 0
     ttls.set(id, ttlS)
-    if (ttlS > maxLockTtlS) return []
-    return scanned?.get(id) ?? (await kv.leasedKeys(id)).map((key) => key.toString('latin1'))
+    if (ttlS > maxLockTtlS) return
+    for (const key of scanned?.get(id) ?? (await kv.leasedKeys(id)).map((each) => each.toString('latin1')))
+      keys.push(key)
   })
-  return lists.every((keys) => keys !== undefined) ? lists.flat() : undefined
+  return isComplete ? keys.toSorted() : undefined
 }
 
 const maxListingMs = 30_000
@@ -82,7 +100,10 @@ async function scanLeasedKeys({ kv, onState }: KeyReader, endMs: number): Promis
     if (Date.now() > endMs) return undefined
     onState(`${(done += page.length)} keys`)
     for (const { key, lease } of page) {
-      if (lease !== 0n) byLease.getOrInsert(lease, []).push(key.toString('latin1'))
+      if (lease === 0n) continue
+      // Most leases have one key, and a push into an empty array reserves room for seventeen.
+      const name = key.toString('latin1')
+      if (byLease.get(lease)?.push(name) === undefined) byLease.set(lease, [name])
     }
   }
   return byLease

@@ -41,12 +41,14 @@ export function ageOf(timeMs: number | undefined): number | undefined {
  */
 export function currentLocks({ locks, ttls }: StoredLocks, { present, ageMs }: Evidence): Lock[] {
   if (present !== undefined) {
-    const positions = queuePositions(present)
+    const live = new Map(present.values().map((lock) => [lock.key, lock]))
+    const ahead = aheadInQueues(present)
     return locks.filter((lock) => {
-      const position = positions.get(lock.key)
+      const now = live.get(lock.key)
       // A client may have left an election's queue and joined it again since (see `queueOf`). Its restored key has the
       // old revision and would overtake the others, so it must go.
-      return position !== undefined && hasSameHolder(lock, position.lock) && !overtakes(lock, position)
+      const overtakes = lock.createRevision < (ahead.get(lock.key)?.createRevision ?? 0)
+      return now !== undefined && hasSameHolder(lock, now) && !overtakes
     })
   }
   // Data from the future has the time of a wrong clock.
@@ -73,22 +75,13 @@ export function queueOf({ key, lease }: Lock): string | undefined {
   return directory !== '' && [16, 10].some((base) => name === lease.toString(base)) ? directory : undefined
 }
 
-interface QueuePosition {
-  lock: Lock
-  ahead: Lock | undefined
-}
-
-function queuePositions(locks: readonly Lock[]): Map<string, QueuePosition> {
-  const oldestFirst = locks.toSorted((a, b) => a.createRevision - b.createRevision)
-  // A lock that is in no queue forms a group of its own.
-  const queues = Map.groupBy(oldestFirst, (lock) => queueOf(lock) ?? lock)
-  return new Map(
-    [...queues.values()].flatMap((queue) => queue.map((lock, index) => [lock.key, { lock, ahead: queue[index - 1] }])),
-  )
-}
-
-function overtakes({ createRevision }: Lock, { ahead }: QueuePosition): boolean {
-  return ahead !== undefined && createRevision < ahead.createRevision
+/** For each key that waits in a queue, the lock before it. */
+function aheadInQueues(locks: readonly Lock[]): Map<string, Lock | undefined> {
+  const oldestFirst = locks
+    .filter((lock) => queueOf(lock) !== undefined)
+    .toSorted((a, b) => a.createRevision - b.createRevision)
+  const queues = Map.groupBy(oldestFirst, queueOf).values()
+  return new Map(queues.flatMap((queue) => queue.values().map((lock, index) => [lock.key, queue[index - 1]] as const)))
 }
 
 /** The keys of `locks` that `others` lacks. */

@@ -72,7 +72,8 @@ async function presentIn(
   const ttls = new Map(earlier?.ttls)
   const leased =
     earlier?.isComplete === false ? undefined : await unlessFailing(session, listLockedKeys(reader, ttls, allTtls))
-  const read = (names: readonly string[]): Promise<Lock[]> => readNamedKeys(reader, names)
+  const storedByKey = new Map(stored.values().map((lock) => [lock.key, lock]))
+  const read = (names: Iterable<string>): Promise<Lock[]> => readNamedKeys(reader, names, storedByKey)
   const list = async (prefixes: readonly string[]): Promise<string[]> => {
     const listing = { keysOnly: true, limit: maxKeysInPrefix } as const
     const lists = await inParallel(new Set(prefixes), (prefix) =>
@@ -80,18 +81,17 @@ async function presentIn(
     )
     return lists.flatMap(({ kvs }) => kvs.map(({ key }) => key.toString('latin1')))
   }
-  const storedCreateRevisions = new Map(stored.map(({ key, createRevision }) => [key, createRevision]))
-  const newer = await read((leased ?? []).filter((key) => !storedCreateRevisions.has(key)))
+  const newer = await read((leased ?? []).filter((key) => !storedByKey.has(key)))
   const { revision } = await kv.head()
-  const storedKeys = await read([...storedCreateRevisions.keys()])
+  const storedKeys = await read(storedByKey.keys())
   // In etcd's elections and mutexes, the keys of one directory form a queue. If a key was created again, read its whole
   // queue: it may now wait behind a key with a long lease, or with a lease that is newer than the list above.
   const queues = storedKeys.flatMap((lock) =>
-    lock.createRevision === storedCreateRevisions.get(lock.key) ? [] : (queueOf(lock) ?? []),
+    lock.createRevision === storedByKey.get(lock.key)?.createRevision ? [] : (queueOf(lock) ?? []),
   )
   const { prefixes, pattern } = patroniKeys([...stored, ...newer])
   const further = await read([...(await list(queues)), ...(await list(prefixes)).filter((key) => pattern.test(key))])
-  const keys = new Map([...newer, ...storedKeys, ...further].map((each) => [each.key, each]))
+  const keys = new Map([...newer, ...storedKeys, ...further].values().map((each) => [each.key, each]))
   const locks = [...keys.values()].filter(({ lease }) => lease !== 0n && (ttls.get(lease) ?? 0) <= maxLockTtlS)
   return { revision, keys, locks, ttls, isComplete: leased !== undefined }
 }
