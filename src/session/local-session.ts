@@ -7,7 +7,7 @@ import type { PkiStore } from '#pki/store.ts'
 import type { StoredState } from '#state/state.ts'
 import type { AskPerson } from '#ui/ask.ts'
 import { loadColorsFor, type Colors } from '#ui/colors.ts'
-import { columnsOf, fit } from '#ui/fit.ts'
+import { printFitted } from '#ui/fit.ts'
 import { adviceOf } from '#ui/phrases.ts'
 import { remarkLine } from '#ui/text.ts'
 import { openDialog } from './dialog.ts'
@@ -51,8 +51,7 @@ export function withLocalSession(
     const { ask, reveal, signal, stopListening } = openDialog(options)
     // Local work has nothing to clean up after Ctrl-C.
     stopListening()
-    const print = (line: string): void => void process.stderr.write(`${fit(line, columnsOf(process.stderr))}\n`)
-    const printNote = (line: string): void => print(remarkLine(line))
+    const printNote = (line: string): void => printFitted(remarkLine(line))
     const inventoryCluster = await loadInventory(options.inventory, { connects: false })
     if (inventoryCluster.state !== undefined && changes !== undefined) {
       const { cluster, state } = await openLocalCluster(inventoryCluster, changes, reveal)
@@ -61,7 +60,7 @@ export function withLocalSession(
     }
     const emit: Emit = (event) => {
       if (event.type === 'note' || event.type === 'warning') printNote(event.message)
-      for (const line of adviceOf(event)) print(line)
+      for (const line of adviceOf(event)) printFitted(line)
     }
     const fetchFirst = async (command: string): Promise<LocalCluster> => {
       const { withFetched } = await import('./open.ts')

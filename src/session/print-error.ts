@@ -1,13 +1,12 @@
 import type { ExitCode } from '#base/errors.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { errorJson, exitCodeOf, wordError } from '#ui/errors.ts'
-import { columnsOf, fit } from '#ui/fit.ts'
+import { printFitted } from '#ui/fit.ts'
 import { jsonLine } from '#ui/json.ts'
 
 /** Prints an error as text on stderr. */
 export async function wordFailure(error: unknown): Promise<void> {
-  const text = wordError(error, await loadColorsFor('stderr'))
-  process.stderr.write(`${fit(text, columnsOf(process.stderr))}\n`)
+  printFitted(wordError(error, await loadColorsFor('stderr')))
 }
 
 /** Prints an error as JSON on stdout, in place of the result. */

@@ -20,6 +20,11 @@ export function fit(text: string, columns: number): string {
     .join('\n')
 }
 
+/** Prints lines on stderr, fitted into its terminal. */
+export function printFitted(text: string): void {
+  process.stderr.write(`${fit(text, columnsOf(process.stderr))}\n`)
+}
+
 /** Breaks a sentence between words, but not inside a command. */
 export function wrapMessage(text: string, width: number): string[] {
   const lines: string[] = []

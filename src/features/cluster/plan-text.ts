@@ -49,7 +49,8 @@ export function planText({ inPki, commands, namesCommands = false }: Plan, color
     ...ofCommand.flatMap((wave) => [
       colors.bold(`Batch ${++waveNumber}`),
       ...groupByChange(wave).flatMap((same) => [
-        ...fitted(heading(same, colors)),
+        // Indent a continuation, which would otherwise look like the next change.
+        ...heading(same, colors).map((text) => fit(text, columns - 4).replaceAll('\n', '\n    ')),
         ...printDiffs(same).map((diffLine) => `    ${diffLine}`),
       ]),
     ]),

@@ -5,6 +5,7 @@ import type { HostOutputSession } from '#session/host-output-session.ts'
 import { answerFailure } from '#session/print-error.ts'
 import { loadColorsFor, type Colors } from '#ui/colors.ts'
 import { wordError } from '#ui/errors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { hostLines, linesForPeople, linesForPrograms } from '#ui/host-lines.ts'
 import { jsonLine } from '#ui/json.ts'
 import { cleanLine } from '#ui/text.ts'
@@ -56,7 +57,7 @@ function printOutcomes(
     ...(deployErrors.length === 0 ? [] : [wordError(combineErrors(deployErrors, headline), colors)]),
     ...unexpectedErrors.map((error) => wordError(error, colors)),
   ]
-  for (const text of texts) void write('stderr', `${text}\n`)
+  for (const text of texts) void write('stderr', `${fit(text, columnsOf(process.stderr))}\n`)
 }
 
 function highestExitCode(outcomes: readonly HostOutcome[]): number {

@@ -10,6 +10,7 @@ import { refuseWithoutLogin } from '#preflight/etcd-auth.ts'
 import type { ChangeOptions } from '#session/options.ts'
 import { withSession, type Session } from '#session/session.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText } from '#ui/json.ts'
 import { leftOutProblems } from './checks.ts'
 import { databasesOf, defragPays, isOutOfSpace, type MemberDatabase } from './databases.ts'
@@ -30,7 +31,9 @@ export async function space(options: SpaceOptions): Promise<ExitCode> {
       colors: await loadColorsFor('stdout'),
       ...(process.stdout.isTTY && { maxWidth: process.stdout.columns }),
     }
-    session.answer(`${options.json === true ? jsonText(report) : spaceReportText(report, style)}\n`)
+    session.answer(
+      `${options.json === true ? jsonText(report) : fit(spaceReportText(report, style), columnsOf(process.stdout))}\n`,
+    )
     return report.outOfSpace || report.silent.length > 0 ? exitCode.failed : exitCode.done
   })
 }

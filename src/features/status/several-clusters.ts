@@ -13,6 +13,7 @@ import { wordFailure } from '#session/print-error.ts'
 import { notesAsWarnings } from '#session/sharing.ts'
 import { loadColorsFor } from '#ui/colors.ts'
 import { errorJson } from '#ui/errors.ts'
+import { columnsOf, fit } from '#ui/fit.ts'
 import { jsonText, type ErrorLine } from '#ui/json.ts'
 import { openRenderer } from '#ui/renderer.ts'
 import { withDataComparison } from './deep.ts'
@@ -60,7 +61,8 @@ export async function statusOfSeveral(
   if (options.json === true) stdout.write(answers.map(jsonOf).join(''))
   else {
     const colors = await loadColorsFor('stdout')
-    stdout.write(`${clustersText(answers, { colors, columns: stdout.columns ?? 100 }, await loadSections())}\n`)
+    const text = clustersText(answers, { colors, columns: stdout.columns ?? 100 }, await loadSections())
+    stdout.write(`${fit(text, columnsOf(stdout))}\n`)
   }
   // The worst result decides: 1 (broken or not read), then 4 (needs attention), then 0.
   const codes = answers.map((answer) => ('status' in answer ? answer.status.exitCode : exitCode.failed))

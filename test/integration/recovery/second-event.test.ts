@@ -129,7 +129,9 @@ test('a recovery is not finished beside a quorum of the old cluster that has ret
 })
 
 test('the source and the loss stand directly above each question, and the tasks at the end', long, async () => {
-  const site = await deployClusterOn(three)
+  // The delivery to a host that `recover` removes must not become a task.
+  const app = { cn: 'app', deliver: { to: ['node1', 'node3'], directory: '/etc/app' } }
+  const site = await deployClusterOn(three, { tls: { clients: { app } } })
   const file = await saveEarly(site)
   await put('node1', 'late')
   const restore = await atQuestion(site, `snapshot restore --replace ${file}`, 'to continue:')

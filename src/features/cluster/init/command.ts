@@ -13,6 +13,7 @@ import { releaseProblems } from '#preflight/releases/problems.ts'
 import { withDialog } from '#session/dialog.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { wordFailure } from '#session/print-error.ts'
+import { printFitted } from '#ui/fit.ts'
 import { remarkLine } from '#ui/text.ts'
 import { addOwnDependency, addInstalledTypes, ownInstallation, type EditorHelp } from './editor-help.ts'
 import { tryHosts, type TriedHost, type Trying } from './try-hosts.ts'
@@ -25,7 +26,7 @@ export function init(options: InitOptions, version: string): Promise<ExitCode> {
       // Commands in later advice must name this inventory file.
       suggestFor(options.inventory)
       const binaries = await readBinariesOption(options.binaries, file)
-      const print = (line: string): void => void process.stderr.write(`${remarkLine(line)}\n`)
+      const print = (line: string): void => printFitted(remarkLine(line))
       const hasTerminal = process.stdin.isTTY && process.stderr.isTTY
       const examine = (raw: Raw) => examineInventory(raw, { file, connects: options.try !== false })
       const answered = await askForInventory(options, {

@@ -4,6 +4,7 @@ import { openInventory } from '#inventory/load.ts'
 import type { CommonOptions } from '#session/options.ts'
 import { toExitCode } from '#session/print-error.ts'
 import { loadColorsFor } from '#ui/colors.ts'
+import { printFitted } from '#ui/fit.ts'
 import { remarkLine } from '#ui/text.ts'
 import { inventoryJson, resolvedInventoryText } from './text.ts'
 
@@ -12,7 +13,7 @@ export function inventory(options: CommonOptions): Promise<ExitCode> {
   return toExitCode(options, async () => {
     const { cluster, inventory: raw, source } = await openInventory(options.inventory, { connects: false })
     const all = explain(cluster, raw, await source())
-    const { stdout, stderr } = process
+    const { stdout } = process
     if (options.json === true) {
       stdout.write(`${JSON.stringify(inventoryJson(cluster, all))}\n`)
       return exitCode.done
@@ -22,7 +23,7 @@ export function inventory(options: CommonOptions): Promise<ExitCode> {
     stdout.write(
       `${resolvedInventoryText({ ...cluster, nodes }, all, { colors, columns: stdout.columns ?? Infinity })}\n`,
     )
-    for (const warning of cluster.warnings) stderr.write(`! ${remarkLine(warning)}\n`)
+    for (const warning of cluster.warnings) printFitted(`! ${remarkLine(warning)}`)
     return exitCode.done
   })
 }

@@ -141,7 +141,7 @@ test('a brief plan lists no missing files and no unchanged lines, and breaks onl
       .slice(1, -1),
   ).toEqual([
     '  node1, node2, node3: write /etc/etcd.env,',
-    '  /etc/etcd.service',
+    '      /etc/etcd.service',
     '    /etc/etcd.env differs',
     '    --- /etc/etcd.env',
     '    +++ /etc/etcd.env',
