@@ -1,5 +1,5 @@
 /** Something that a command has found on a host, or in the whole cluster, with its advice. */
-export interface Finding {
+interface Finding {
   host: string | null | undefined
   message: string
   next: readonly string[]

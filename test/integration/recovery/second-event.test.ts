@@ -151,7 +151,7 @@ test('the source and the loss stand directly above each question, and the tasks 
   terminal.type(site.inventory.cluster)
   expect(await terminal.ended, terminal.screen()).toBe(0)
   expect(terminal.screen().trimEnd()).toMatch(
-    /Left for you to do:\n {2}1\. .*\n.*endpoints.*\n {2}2\. .*\n.*member remove.*\n {2}3\. .*member add.*$/,
+    /Left for you to do:\n {2}1\. .*\n.*certs revoke app.*\n {2}2\. .*\n.*endpoints.*\n {2}3\. .*\n.*member remove.*\n {2}4\. .*member add.*$/,
   )
 })
 
