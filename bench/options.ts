@@ -55,13 +55,13 @@ export function benchOptions(args: string[]): Options {
   }
 }
 
-function wholeNumber(option: string, text: string, least: number): number {
+export function wholeNumber(option: string, text: string, least: number): number {
   const value = Number(text)
   if (/^\d+$/.test(text) && value >= least) return value
   throw new LabError(`--${option} ${text}: must be a whole number of at least ${least}`)
 }
 
-function among<T extends string>(option: string, text: string, known: readonly T[]): T[] {
+export function among<T extends string>(option: string, text: string, known: readonly T[]): T[] {
   const wanted = text.split(',')
   const unknown = wanted.find((each) => !known.includes(each as T))
   if (unknown !== undefined) throw new LabError(`--${option} ${unknown}: must be one or more of ${known.join()}`)

@@ -21,8 +21,7 @@ export interface Release {
 
 export async function unpackRelease(into: string): Promise<Release> {
   const { version, tarball } = await newestAvailableRelease()
-  await mustRun('tar', ['-xzf', tarball, '--no-same-owner', '-C', into])
-  const folder = join(into, (await mustRun('tar', ['-tzf', tarball])).split('/')[0] ?? '')
+  const folder = await unpackTarball(tarball, into)
   const packed = join(into, 'packed.tar.gz')
   const programs = ['etcd', 'etcdctl'].map((name) => join(basename(folder), name))
   await mustRun('tar', ['-czf', packed, '-C', into, ...programs])
@@ -30,4 +29,10 @@ export async function unpackRelease(into: string): Promise<Release> {
   const source = { kind: 'file' as const, path: tarball }
   const got = await getBinaries({ source, version, arch: architecture, signal: AbortSignal.timeout(300_000) })
   return { version, tarball, folder, packed, programs: got.kind === 'files' ? [got.files.etcd, got.files.etcdctl] : [] }
+}
+
+/** Returns the directory with the programs. */
+export async function unpackTarball(tarball: string, into: string): Promise<string> {
+  const names = await mustRun('tar', ['-xvzf', tarball, '--no-same-owner', '-C', into])
+  return join(into, names.split('/')[0] ?? '')
 }

@@ -59,6 +59,7 @@ const targets: readonly Target[] = [
   { work: 'fresh', rttMs: 0, uplinkMbit: 1000, against: shells, called: 'shell', limit: 1.15 },
   { work: 'fresh', rttMs: 100, against: shells, called: 'shell', limit: 1 },
   { work: 'fresh', hosts: 5, rttMs: 0, against: shells, called: 'shell on five hosts', limit: 1.3 },
+  { work: 'fresh', rttMs: 0, against: [{ tool: 'released', work: 'fresh' }], called: 'the last release', limit: 1 },
   { work: 'rotate', rttMs: 0, ...rerun, limit: 2.3 },
   ...[0, 100].flatMap((rttMs): Target[] => [
     {
@@ -69,8 +70,8 @@ const targets: readonly Target[] = [
       limit: rttMs === 0 ? 1.8 : 1.3,
     },
     { work: 'status', rttMs, ...rerun, limit: rttMs === 0 ? 1.3 : 1.15 },
-    { work: 'rotate', rttMs, against: [{ tool: 'pyinfra', work: 'rotate' }], called: 'pyinfra', limit: 1 },
-    { work: 'restart', rttMs, against: [{ tool: 'pyinfra', work: 'restart' }], called: 'pyinfra', limit: 1 },
+    { work: 'rotate', rttMs, against: [{ tool: 'pyinfra', work: 'rotate' }], called: 'pyinfra', limit: 0.9 },
+    { work: 'restart', rttMs, against: [{ tool: 'pyinfra', work: 'restart' }], called: 'pyinfra', limit: 0.5 },
   ]),
 ]
 

@@ -25,13 +25,23 @@ export function isShape(name: string): name is Exclude<Shape, 'usual'> {
   return name in shapes
 }
 
-/** Returns a snapshot of about this size. A local etcd writes it once, and it stays in the lab's cache. */
-export async function snapshotOfSize(
+/** Returns a snapshot of about this size. */
+export function snapshotOfSize(
   megabytes: number,
   release: Pick<Release, 'version' | 'folder'>,
   shape: Shape = 'usual',
 ): Promise<string> {
-  const file = join(cache, 'bench', `${release.version}-${megabytes}-${shape}.db`)
+  const batches = Math.round((megabytes * 1e6) / shapes[shape].storedBytes / batch)
+  return cachedSnapshot(`${megabytes}-${shape}`, release, (connection) => fillShape(connection, batches, shape))
+}
+
+/** Returns the snapshot of a local etcd that `fill` has written to. It stays in the lab's cache under this name. */
+export async function cachedSnapshot(
+  name: string,
+  release: Pick<Release, 'version' | 'folder'>,
+  fill: (connection: Connection) => Promise<void>,
+): Promise<string> {
+  const file = join(cache, 'bench', `${release.version}-${name}.db`)
   if (existsSync(file)) return file
   await mkdir(dirname(file), { recursive: true })
   const data = await mkdtemp(`${file}.`)
@@ -50,7 +60,8 @@ export async function snapshotOfSize(
   const ended = once(etcd, 'close')
   const connection = grpcConnection(url)
   try {
-    await fill(connection, Math.round((megabytes * 1e6) / shapes[shape].storedBytes / batch), shape)
+    await untilServing(connection)
+    await fill(connection)
     await mustRun(join(release.folder, 'etcdctl'), [`--endpoints=${url}`, 'snapshot', 'save', file])
     return file
   } finally {
@@ -63,7 +74,7 @@ export async function snapshotOfSize(
 
 const batch = 100
 
-async function fill({ call }: Connection, batches: number, shape: Shape): Promise<void> {
+async function untilServing({ call }: Connection): Promise<void> {
   for (let tries = 0; ; tries++)
     try {
       await call('/etcdserverpb.KV/Txn', encode(), 1000)
@@ -72,6 +83,9 @@ async function fill({ call }: Connection, batches: number, shape: Shape): Promis
       if (tries === 100) throw error
       await sleep(200)
     }
+}
+
+async function fillShape({ call }: Connection, batches: number, shape: Shape): Promise<void> {
   for (let at = 0; at < batches * batch; at += batch) {
     const numbers = Array.from({ length: batch }, (_, more) => at + more + 1)
     const grant = (id: number) =>
@@ -79,7 +93,7 @@ async function fill({ call }: Connection, batches: number, shape: Shape): Promis
     if (shape === 'leases') await Promise.all(numbers.map(grant))
     const puts = numbers.map((number): [number, Buffer] => {
       const key = `/registry/pods/space-${number % 50}/pod-${number}`
-      const value = valueOf(key, shapes[shape].valueBytes)
+      const value = compressibleValue(key, shapes[shape].valueBytes)
       return [2, encode([2, encode([1, Buffer.from(key)], [2, value], [3, shape === 'leases' ? number : undefined])])]
     })
     await call('/etcdserverpb.KV/Txn', encode(...puts), 60_000)
@@ -87,9 +101,9 @@ async function fill({ call }: Connection, batches: number, shape: Shape): Promis
 }
 
 /** A quarter is random, and the rest repeats, as the names of fields do. */
-function valueOf(key: string, valueBytes: number): Buffer {
+export function compressibleValue(key: string, valueBytes: number): Buffer {
   const value = Buffer.alloc(valueBytes, '{"f:metadata":{"f:labels":{"f:app.kubernetes.io/name":{}}},"f:spec":{}}')
-  createHash('shake128', { outputLength: valueBytes / 4 })
+  createHash('shake128', { outputLength: Math.floor(valueBytes / 4) })
     .update(key)
     .digest()
     .copy(value)

@@ -27,10 +27,16 @@ export interface GoClient {
   stop(): Promise<void>
 }
 
-/** main.go describes the flags. */
-export async function startGoClient(flags: Readonly<Record<string, string | number>>): Promise<GoClient> {
-  const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`)
-  const child = spawn(await build(), args, { stdio: ['pipe', 'pipe', 'inherit'] })
+/** main.go describes them. */
+type Flags = Readonly<Record<string, string | number>>
+
+export async function goClientCommand(flags: Flags): Promise<[string, ...string[]]> {
+  return [await build(), ...Object.entries(flags).map(([name, value]) => `-${name}=${value}`)]
+}
+
+export async function startGoClient(flags: Flags): Promise<GoClient> {
+  const [program, ...args] = await goClientCommand(flags)
+  const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
   const closed = once(child, 'close')
   const events: GoEvent[] = []
   createInterface(child.stdout).on('line', (line) => events.push(JSON.parse(line) as GoEvent))

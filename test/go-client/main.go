@@ -24,11 +24,18 @@ var (
 	name      = flag.String("name", "a", "the name of this client")
 	ttl       = flag.Int("ttl", 5, "the TTL of the leases, in seconds")
 	rate      = flag.Int("rate", 0, "requests a second; also starts the watches")
+	work      = flag.String("bulk", "", "do only this, and end: restore-keys, add-users or delete-users")
+	revision  = flag.Int64("revision", 0, "for restore-keys: the revision whose keys come back")
+	count     = flag.Int("count", 0, "the number of users to add or delete")
 )
 
 func main() {
 	flag.Parse()
 	client := connect(strings.Split(*endpoints, ","))
+	if *work != "" {
+		bulk(client, *work)
+		return
+	}
 	if *rate > 0 {
 		go load(client)
 	}

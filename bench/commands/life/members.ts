@@ -1,0 +1,33 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
+import { fetchTarball } from '../../../test/integration/support/site.ts'
+import { otherAddress } from '../../../test/lab/addresses.ts'
+import { killHost, labHost } from '../../../test/lab/lab.ts'
+import { newestRelease } from '../../../test/lab/releases/versions.ts'
+import type { Stopwatch } from '../stopwatch.ts'
+import { rebuilding } from './begin.ts'
+
+const quickly = ['--yes', '--no-snapshot']
+
+export async function changeMembers(watch: Stopwatch): Promise<void> {
+  const join = { save: 1, start: 1 }
+  await watch.changes('member replace', { args: ['node3', ...quickly], byTools: join })
+  await watch.changes('member remove', { args: ['node3', ...quickly] })
+  await watch.edit({ nodes: { ...(await watch.inventory()).nodes, node3: { address: labHost('node3').address } } })
+  await watch.changes('member add', { args: ['node3', '--yes'], byTools: join })
+  await watch.changes('change-ip', { args: ['node2', otherAddress('node2'), ...quickly], byTools: { start: 1 } })
+  await watch.edit({ binaries: { file: await fetchTarball(newestRelease) } })
+  await watch.changes('upgrade', { args: [newestRelease, ...quickly], byTools: { start: watch.trial.size.members } })
+}
+
+/** The majority of the hosts dies, and the others form a new cluster. */
+export async function recover(watch: Stopwatch): Promise<void> {
+  const members = (await watch.members()).toSorted()
+  const survivors = Math.floor(members.length / 2)
+  const lost = members.slice(survivors)
+  await Promise.all(lost.map(killHost))
+  // The survivors notice that they have no quorum.
+  await sleep(5000)
+
+  await watch.changes('recover', { args: ['--gone', lost.join(), '--yes'], byTools: rebuilding(survivors) })
+}
