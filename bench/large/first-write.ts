@@ -9,7 +9,11 @@ import type { Tls } from '../../test/instruments/grpc.ts'
 import type { Site } from '../site.ts'
 
 /** Tries to write through each host ten times a second. Returns the seconds until the first success, or undefined after `signal`. */
-export async function firstWrite(site: Site, signal: AbortSignal): Promise<number | undefined> {
+export async function firstWrite(
+  site: Site,
+  signal: AbortSignal,
+  hosts = site.ways.hosts,
+): Promise<number | undefined> {
   const begunMs = performance.now()
   let seconds: number | undefined = undefined
   let tls: Tls | undefined = undefined
@@ -30,11 +34,20 @@ export async function firstWrite(site: Site, signal: AbortSignal): Promise<numbe
   for (let lastTries = 30; lastTries > 0; lastTries -= Number(signal.aborted)) {
     // The tool creates the certificates during its run.
     tls ??= await certificatesOf(site).catch(() => undefined)
-    for (const { address } of site.ways.hosts) if (tls !== undefined && !pending.has(address)) void write(address, tls)
+    for (const { address } of hosts) if (tls !== undefined && !pending.has(address)) void write(address, tls)
     await sleep(100)
     if (seconds !== undefined) break
   }
   return seconds
+}
+
+/** Returns the seconds until each host has accepted a write, which only a voter does. The first backup follows later. */
+export async function allVoters(site: Site, signal: AbortSignal, first: Promise<unknown>): Promise<number | undefined> {
+  const begunMs = performance.now()
+  await first
+  for (const host of site.ways.hosts.slice(1))
+    if ((await firstWrite(site, signal, [host])) === undefined) return undefined
+  return (performance.now() - begunMs) / 1000
 }
 
 /** Sends the first host ten reads a second, each of which waits up to 10 s for its answer. */
@@ -45,6 +58,13 @@ export async function readPatiently(site: Site, signal: AbortSignal): Promise<vo
     clearInterval(timer)
     api.close()
   })
+}
+
+/** Sends the first host one write after the other. */
+export async function writeSteadily(site: Site, signal: AbortSignal): Promise<void> {
+  const api = etcdApi(`https://${site.ways.hosts[0]?.address}:2379`, await certificatesOf(site))
+  while (!signal.aborted) await api.put('bench/steady', 'yes', 1000).catch(() => sleep(10))
+  api.close()
 }
 
 async function certificatesOf({ folder }: Site): Promise<Tls | undefined> {

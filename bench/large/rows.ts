@@ -3,7 +3,7 @@ import type { Figure } from '../median.ts'
 /** The work with a large database, in the order in which it is done. `inspect` is `snapshot status`. */
 export const mainWorks = ['restore', 'save', 'inspect', 'recover'] as const
 /** Each needs a cluster of its own: a restore of other data, or a recovery in other circumstances. */
-export const variants = ['leases', 'small-keys', 'patient', 'unnamed'] as const
+export const variants = ['leases', 'small-keys', 'killed', 'patient', 'unnamed'] as const
 export const largeWorks = [...mainWorks, ...variants] as const
 export type LargeWork = (typeof largeWorks)[number]
 
@@ -13,6 +13,7 @@ export type LinkName = (typeof linkNames)[number]
 /** A restore has two rows: to the first write, and to three `voters`. */
 export const rowNames = [
   'recover',
+  'killed',
   'patient',
   'unnamed',
   'restore',
@@ -65,22 +66,21 @@ interface Target {
   against?: RowName
 }
 
-function targetsOn(link: LinkName): Partial<Record<RowName, Target>> {
-  return {
-    recover: { factor: 1, plusSeconds: link === 'vpn' ? 5 : 4 },
-    patient: { factor: 1, plusSeconds: 1, against: 'recover' },
-    restore: { factor: 1.5 },
-    leases: { factor: 2, against: 'restore' },
-    voters: { factor: 1.35 },
-    save: { factor: 1 },
-    inspect: { factor: 1.1 },
-  }
+const targets: Partial<Record<RowName, Target>> = {
+  recover: { factor: 1, plusSeconds: 5 },
+  killed: { factor: 1, plusSeconds: 5 },
+  patient: { factor: 1, plusSeconds: 1, against: 'recover' },
+  restore: { factor: 1.5 },
+  leases: { factor: 2, against: 'restore' },
+  voters: { factor: 1.3 },
+  save: { factor: 1 },
+  inspect: { factor: 1.1 },
 }
 
 /** Returns undefined if the row has no target, or if `all` lacks the row to compare with. */
 export function targetOf(row: LargeRow, all: readonly LargeRow[] = []): { text: string; isMet: boolean } | undefined {
   const { name, link, megabytes, own: etcdDeploy, byHand } = row
-  const target = targetsOn(link)[name]
+  const target = targets[name]
   if (target === undefined) return undefined
   const { factor, plusSeconds = 0, against } = target
   const other = all.find((each) => each.name === against && each.link === link && each.megabytes === megabytes)

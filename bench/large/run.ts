@@ -12,7 +12,8 @@ import type { Bench } from '../situation.ts'
 import { ownCommand } from '../tools.ts'
 import { openWays, type Link } from '../ways.ts'
 import { isShape, snapshotOfSize } from './database.ts'
-import { firstWrite, readPatiently } from './first-write.ts'
+import { allVoters, firstWrite, readPatiently } from './first-write.ts'
+import { evict, killSurvivor } from './outage.ts'
 import {
   largeWorks,
   type mainWorks,
@@ -97,6 +98,8 @@ interface Turn {
 async function samplesOf(turn: Turn): Promise<Sample[]> {
   const { tool, work, site } = turn
   const dead = kindOf(work) === 'recover' ? site.ways.hosts.slice(1).map(({ name }) => name) : []
+  if (work === 'killed') await killSurvivor(site)
+  if (kindOf(work) === 'restore') await evict(turn.snapshot)
   for (const name of dead) await pauseHost(name)
   const ended = new AbortController()
   if (work === 'patient') await readPatiently(site, ended.signal)
@@ -109,6 +112,7 @@ async function samplesOf(turn: Turn): Promise<Sample[]> {
   passedMiB()
   const writing = work === 'save' || work === 'inspect' ? undefined : firstWrite(site, ended.signal)
   const passedFirst = writing?.then(passedMiB)
+  const joining = writing && work === 'restore' ? allVoters(site, ended.signal, writing) : undefined
   try {
     const { cost } = await measure(commandOf(turn), site.folder, 3_600_000).finally(() => ended.abort())
     const seconds = await writing
@@ -118,7 +122,10 @@ async function samplesOf(turn: Turn): Promise<Sample[]> {
     if (work === 'save' || work === 'inspect') return [{ ...total, name: work }]
     if (seconds === undefined) throw new LabError(`after ${work}, the cluster of ${tool} accepts no write`)
     const first = { ...total, name: work, seconds, passedMiB: early }
-    return work === 'restore' ? [first, { ...total, name: 'voters' }] : [first]
+    if (work !== 'restore') return [first]
+    const votersSeconds = await joining
+    if (votersSeconds === undefined) throw new LabError(`after the restore by ${tool}, not all members accept writes`)
+    return [first, { ...total, name: 'voters', seconds: votersSeconds }]
   } finally {
     for (const name of dead) await unpauseHost(name)
   }
@@ -127,9 +134,10 @@ async function samplesOf(turn: Turn): Promise<Sample[]> {
 function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
   const { folder, ways: hostAccess, release } = site
   const file = work === 'save' ? join(folder, 'saved.db') : snapshot
+  const members = hostAccess.hosts.map(({ name, address }) => `${name}=${address}`)
   if (tool === 'byHand')
     return {
-      args: [byHand, kindOf(work), folder, file, ...hostAccess.hosts.map(({ name, address }) => `${name}=${address}`)],
+      args: [byHand, work === 'killed' ? work : kindOf(work), folder, file, ...members],
       env: { SSH_CONFIG: hostAccess.sshConfig, RELEASE: release.folder, COMPRESSION: link === 'local' ? 'no' : 'yes' },
     }
   const inventory = ['-i', join(folder, inventoryName)]
@@ -152,7 +160,7 @@ function commandOf({ tool, work, site, snapshot, link }: Turn): Command {
 
 function kindOf(work: LargeWork): (typeof mainWorks)[number] {
   if (isShape(work)) return 'restore'
-  return work === 'patient' || work === 'unnamed' ? 'recover' : work
+  return work === 'killed' || work === 'patient' || work === 'unnamed' ? 'recover' : work
 }
 
 const byHand = join(import.meta.dirname, '../peers/by-hand.sh')

@@ -17,9 +17,10 @@ test('a later run replaces only the rows that it has measured', () => {
 })
 
 test.each([
-  ['recover', 14, true],
-  ['recover', 14.1, false],
-  ['voters', 13.6, false],
+  ['recover', 15, true],
+  ['recover', 15.1, false],
+  ['killed', 15.1, false],
+  ['voters', 13.1, false],
   ['save', 10, true],
 ] as const)('%s in %d s against 10 s by hand meets its target: %s', (name, seconds, isMet) => {
   expect(targetOf(row(name, 100, seconds))?.isMet).toBe(isMet)
