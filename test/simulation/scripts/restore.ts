@@ -23,6 +23,7 @@ export const restoring: Models = {
     const access = takeAccess(call)
     return linesOf([access.connects() && !access.logIn().wantsUser && String(call.machine.data?.store.keys.length)])
   },
+  'features/recovery/recover/warm-database.sh': () => '',
   'features/recovery/recover/look-for-leader.sh': (call) => {
     const { machine, args } = call
     startUnit(call, machine, args[3] ?? '')

@@ -1,4 +1,8 @@
 import { DeployError, HostSilent } from '#base/errors.ts'
+import { shellFile } from '#base/shell-file.ts'
+import { runScript } from '#engine/run-script.ts'
+import { databaseOf } from '#observe/data/host-file.ts'
+import { unlessFailing } from '#observe/data/read-pages.ts'
 import type { Reconnect, Session } from '#session/session.ts'
 import { recoverName } from '../operation-names.ts'
 import { observeForRestore } from '../restore/observe.ts'
@@ -18,7 +22,10 @@ export async function observeLostCluster(
 ): Promise<Situation> {
   const gone = namedDeadHosts(options)
   const typed = { source: options.from, gone }
-  const observation = await observeForRestore(session, recoverName, typed, gone.length === 0 ? logins : undefined)
+  const [observation] = await Promise.all([
+    observeForRestore(session, recoverName, typed, gone.length === 0 ? logins : undefined),
+    warmDatabases(session),
+  ])
   const store = await session.state.openPki()
   const startsOver = await isAfterLostRestore(session, options, observation, store)
   return situationOf(session, startsOver ? { ...observation, resumedRecord: undefined } : observation, store, true)
@@ -35,3 +42,18 @@ export async function awaitSlowLogins(session: Session, connected: Promise<void>
   })
   await Promise.all(slowHosts.map(reconnect))
 }
+
+/** After a power cut, no database is cached. The disks can read them while this run waits for the dead hosts. */
+async function warmDatabases(session: Session): Promise<void> {
+  const { cluster, connections, signal } = session
+  const options = { what: 'begin to read the database', signal, timeoutMs: 15_000 }
+  await Promise.all(
+    cluster.nodes.map(async ({ name }) => {
+      const connection = connections.get(name)
+      const script = { text: warmDatabase, args: [databaseOf(cluster, name)] }
+      if (connection?.kind === 'connected') await unlessFailing(session, runScript(connection.host, script, options))
+    }),
+  )
+}
+
+const warmDatabase = shellFile(import.meta.url, './warm-database.sh')

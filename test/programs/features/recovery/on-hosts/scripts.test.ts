@@ -1,4 +1,6 @@
+import { execFileSync } from 'node:child_process'
 import { mkdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 
 import { describe, expect, test } from 'vitest'
@@ -25,6 +27,15 @@ describe.skipIf(process.platform !== 'linux')('on a host', () => {
       (await runHere({ text: script('observe/data/find-file'), args: [...args, data] })).stdout
     expect(await find(path, inode)).toBe(`${inode} 4 ${data}/member.2026-01-02T000000Z/snap/db\n`)
     expect(await find(join(data, 'backup.db'), '')).toBe('')
+  })
+
+  test('a database is read ahead without a wait for its disk', async (context) => {
+    const pipe = join(await temporaryFolder(context.onTestFinished), 'db')
+    execFileSync('mkfifo', [pipe])
+    const { code } = await runHere({ text: script('features/recovery/recover/warm-database'), args: [pipe] })
+    expect(code).toBe(0)
+    // This ends only if the pipe has a reader.
+    await writeFile(pipe, 'data')
   })
 
   test('a large backup with a flipped byte fails its checksum', async (context) => {
