@@ -1,14 +1,16 @@
 import { randomInt } from 'node:crypto'
 
 /**
- * Numbers the keys of etcd from 0, in the order in which they are added. A key takes its bytes and about 12 more,
+ * Numbers the keys of etcd from 0, in the order in which they are added. A key takes its bytes and about 15 more,
  * outside of the garbage collector's heap. A `Map` of strings takes several times as much: too much for a million keys.
  */
 export class KeyIds {
   /** The keys, in blocks of `keysPerBlock`. A key lies between its offset and the next one. */
   readonly #blocks: Block[] = []
-  /** A hash table with linear probing, at most half full. A slot has an ID plus 1, or 0 if it is free. */
+  /** A hash table of IDs with linear probing, at most half full. */
   #slots = new Uint32Array(16)
+  /** For each slot, some bits of its key's hash, or 0 if it is free. They spare most comparisons of keys. */
+  #tags = new Uint8Array(16)
   #size = 0
 
   get size(): number {
@@ -16,17 +18,18 @@ export class KeyIds {
   }
 
   find(key: Uint8Array): number | undefined {
-    const slot = this.#slots[this.#placeOf(key)] ?? 0
-    return slot === 0 ? undefined : slot - 1
+    const place = this.#placeOf(key, hashOf(key, 0, key.length))
+    return this.#tags[place] === 0 ? undefined : this.#slots[place]
   }
 
   /** Returns the ID of the key, also if it has one already. */
   add(key: Uint8Array): number {
-    const place = this.#placeOf(key)
-    const slot = this.#slots[place] ?? 0
-    if (slot !== 0) return slot - 1
+    const hash = hashOf(key, 0, key.length)
+    const place = this.#placeOf(key, hash)
+    if (this.#tags[place] !== 0) return this.#slots[place] ?? 0
     this.#append(key)
-    this.#slots[place] = ++this.#size
+    this.#tags[place] = tagOf(hash)
+    this.#slots[place] = this.#size++
     if (2 * this.#size > this.#slots.length) this.#growSlots()
     return this.#size - 1
   }
@@ -53,11 +56,11 @@ export class KeyIds {
   }
 
   /** The place of the slot that has this key, or else of the free one that it would get. */
-  #placeOf(key: Uint8Array): number {
+  #placeOf(key: Uint8Array, hash: number): number {
     const mask = this.#slots.length - 1
-    for (let place = hashOf(key, 0, key.length) & mask; ; place = (place + 1) & mask) {
-      const slot = this.#slots[place] ?? 0
-      if (slot === 0 || this.#hasKey(slot - 1, key)) return place
+    for (let place = hash & mask; ; place = (place + 1) & mask) {
+      const tag = this.#tags[place]
+      if (tag === 0 || (tag === tagOf(hash) && this.#hasKey(this.#slots[place] ?? 0, key))) return place
     }
   }
 
@@ -89,14 +92,18 @@ export class KeyIds {
 
   #growSlots(): void {
     const slots = new Uint32Array(2 * this.#slots.length)
+    const tags = new Uint8Array(slots.length)
     const mask = slots.length - 1
     for (let id = 0; id < this.#size; id++) {
       const { bytes, offsets } = this.#blockOf(id)
-      let place = hashOf(bytes, offsets[id % keysPerBlock] ?? 0, offsets[(id % keysPerBlock) + 1] ?? 0) & mask
-      while (slots[place] !== 0) place = (place + 1) & mask
-      slots[place] = id + 1
+      const hash = hashOf(bytes, offsets[id % keysPerBlock] ?? 0, offsets[(id % keysPerBlock) + 1] ?? 0)
+      let place = hash & mask
+      while (tags[place] !== 0) place = (place + 1) & mask
+      tags[place] = tagOf(hash)
+      slots[place] = id
     }
     this.#slots = slots
+    this.#tags = tags
   }
 
   #blockOf(id: number): Block {
@@ -130,4 +137,8 @@ function hashOf(bytes: Uint8Array, begin: number, end: number): number {
     hash ^= hash >>> 15
   }
   return hash
+}
+
+function tagOf(hash: number): number {
+  return hash >>> 24 || 1
 }

@@ -4,6 +4,7 @@ import type { ReadBytes } from './bbolt-bytes.ts'
 import { continueSnapshot, leasedKeys, leaseTtls, presentKeysHash, type Continuation } from './continued.ts'
 import { bytesOf, fill, readingAhead } from './file-bytes.ts'
 import { sizesOf } from './growth.ts'
+import { liveKeys } from './live-keys.ts'
 import { storedLocks } from './locks.ts'
 import { snapshotContents, type StoredRevision } from './snapshot-contents.ts'
 import { keysHash } from './snapshot-hash.ts'
@@ -27,6 +28,8 @@ export interface JobInput {
   growth?: BigInt64Array
   /** For `contents`: report all revisions. */
   listsRevisions?: boolean
+  /** For `contents`. Default: true. */
+  countsKeys?: boolean
   /** For `continued`. */
   continuation?: Continuation
 }
@@ -69,7 +72,7 @@ export const jobs = {
   },
 
   /** Computes what `etcdutl snapshot status` prints. */
-  contents({ descriptor, sizeBytes, listsRevisions }: JobInput, send: Send) {
+  contents({ descriptor, sizeBytes, listsRevisions, countsKeys = true }: JobInput, send: Send) {
     let revisions: Extract<Report, { revisions: unknown }>['revisions'] = []
     const reportRevision = ({ key, sizeBytes: size, addedKeys, isDeletion, value }: StoredRevision): void => {
       let sum = 0
@@ -83,6 +86,7 @@ export const jobs = {
       readerWithProgress(descriptor, send),
       sizeBytes,
       listsRevisions ? reportRevision : undefined,
+      countsKeys ? liveKeys() : liveKeys({ keys: 0, bytes: 0 }),
     )
     send({ revisions })
     return contents

@@ -45,11 +45,15 @@ export type OnRevision = (revision: StoredRevision) => void
  * Reads the whole bbolt database of a snapshot, and summarizes it. Calls `onRevision` for each stored change of a key.
  * `sizeBytes` does not include the checksum at the end of the file. Throws `BrokenDatabase` if it is invalid.
  */
-export function snapshotContents(read: ReadBytes, sizeBytes: number, onRevision?: OnRevision): SnapshotContents {
+export function snapshotContents(
+  read: ReadBytes,
+  sizeBytes: number,
+  onRevision?: OnRevision,
+  keys = liveKeys(),
+): SnapshotContents {
   const meta = readMeta(read, sizeBytes)
   const database = new BboltDatabase(read, meta)
   const hash = new Crc32c()
-  const keys = liveKeys()
   let records = 0
   let revision: number | undefined
   let clusterVersion: string | null = null

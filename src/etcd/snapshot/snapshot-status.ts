@@ -33,6 +33,8 @@ export type SnapshotToRestore = Pick<SnapshotStatus, 'file' | 'sizeBytes' | 'sha
 export interface ReadOptions {
   /** Accepts a file without checksum. */
   skipHashCheck?: boolean
+  /** If false, `totalKeys` may be null. To count the keys, all must be kept in memory. */
+  countsKeys?: boolean
   signal?: AbortSignal
   onProgress?: (done: number, total: number) => void
   onRevision?: (revision: SummedRevision) => void
@@ -93,7 +95,8 @@ export function servedRevision({
 }
 
 /** Computes the checksum and reads the contents in two parallel jobs. `knownFacts` caches both for this process. */
-async function readSnapshot(open: OpenFile, { skipHashCheck = false, signal, onProgress, onRevision }: ReadOptions) {
+async function readSnapshot(open: OpenFile, options: ReadOptions) {
+  const { skipHashCheck = false, countsKeys = true, signal, onProgress, onRevision } = options
   const { path, descriptor } = open
   const cached = knownFacts(descriptor)
   const { size: sizeBytes } = fstatSync(descriptor)
@@ -126,11 +129,12 @@ async function readSnapshot(open: OpenFile, { skipHashCheck = false, signal, onP
 
   async function readContents(): Promise<SnapshotContents | BrokenDatabase> {
     const listsRevisions = onRevision !== undefined
-    const input = { descriptor, sizeBytes: verifiesSum ? sizeBytes - sumBytes : sizeBytes, listsRevisions }
+    const input = { descriptor, sizeBytes: verifiesSum ? sizeBytes - sumBytes : sizeBytes, listsRevisions, countsKeys }
     try {
-      if (cached.contents === undefined || listsRevisions)
-        cached.contents = await runJob('contents', input, optionsOf('contents'))
-      return cached.contents
+      if (cached.contents !== undefined && !listsRevisions) return cached.contents
+      const contents = await runJob('contents', input, optionsOf('contents'))
+      if (countsKeys) cached.contents = contents
+      return contents
     } catch (error) {
       // Return the error instead of throwing it, so that a wrong checksum can be reported as the cause.
       if (error instanceof BrokenDatabase) return error

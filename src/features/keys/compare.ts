@@ -58,8 +58,11 @@ export async function compareSpools(before: KeySpool, after: KeySpool, root = de
   }
   async function* differences(): AsyncGenerator<KeyDifference> {
     let count = 0
-    // oxlint-disable-next-line unicorn/no-array-sort -- a copy would double the memory
-    for (const id of [...kinds.keys()].sort((a, b) => ids.compare(a, b))) {
+    // An array that grows, or a sorted copy, would take several times the memory.
+    const unsorted = kinds.keys()
+    const differing = Array.from({ length: kinds.size }, (): number => unsorted.next().value ?? 0)
+    // oxlint-disable-next-line unicorn/no-array-sort -- see above
+    for (const id of differing.sort((a, b) => ids.compare(a, b))) {
       if (count++ % 1000 === 0) await nextTurn()
       const past = before.byId(id)
       const present = after.byId(id)

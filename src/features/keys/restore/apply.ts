@@ -1,3 +1,5 @@
+import { setFlagsFromString } from 'node:v8'
+
 import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
 import { storedSuggestion, suggest } from '#base/suggest.ts'
 import { task } from '#engine/task.ts'
@@ -157,6 +159,9 @@ async function writeWithProgress(
   { session: { emit, signal }, member, root }: Run,
   { file, preview, isResumed }: KeyRestorePlan,
 ): Promise<WriteResult> {
+  // Batches that wait for their answer outlive the quick collections, and V8 would let them pile up to four times the
+  // memory in use. Only for many keys, because V8 stops using its cache of compiled code after any change of a flag.
+  if (preview.count > 100_000) setFlagsFromString('--heap-growing-percent=25')
   const change = { id: 'keys', host: member.name, what: 'write the keys' }
   const why = file.header.origin
   const startMs = performance.now()

@@ -90,7 +90,10 @@ async function readSnapshot(
   { range, pattern, traced, newSpool }: KeysToSpool,
   options: ReadOptions,
 ): Promise<Past> {
-  const { revision: lastChange, totalSizeBytes: sizeBytes } = await snapshotStatus(path, options)
+  const { revision: lastChange, totalSizeBytes: sizeBytes } = await snapshotStatus(path, {
+    ...options,
+    countsKeys: false,
+  })
   return withSnapshotFile(path, async ({ descriptor }) => {
     const oldest = Math.max(1, compactedRevision(bytesOf(descriptor), sizeBytes))
     // The last stored change can be older than the compaction, because compacting also removes deletions.

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { closeSync, openSync, unlinkSync } from 'node:fs'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 
 import pLimit from 'p-limit'
 
@@ -43,7 +44,7 @@ export async function eachKey(
 ): Promise<void> {
   const limit = pLimit(parallelRanges)
   const read = async (range: KeyRange): Promise<void> => {
-    for await (const page of kv.pages(range, options))
+    for await (const page of oneAhead(kv.pages(range, options)))
       for (const each of page) {
         keys.onKey?.()
         if (isInSet(keys, each.key)) take(each)
@@ -53,6 +54,19 @@ export async function eachKey(
   // Wait for all reads before throwing, because the caller then closes the files that they write to.
   for (const result of await Promise.allSettled(ranges.map((range) => limit(read, range))))
     if (result.status === 'rejected') throw result.reason
+}
+
+/** Asks for the next page before it yields one, so that the member and the controller work at the same time. */
+async function* oneAhead<T>(pages: AsyncIterator<T>): AsyncGenerator<T> {
+  for (let page = await pages.next(); page.done !== true;) {
+    const next = pages.next()
+    // If the caller fails first, nothing else awaits this.
+    next.catch(() => {})
+    // The request is only sent when the event loop gets a turn.
+    await nextTurn()
+    yield page.value
+    page = await next
+  }
 }
 
 /**
