@@ -1,19 +1,11 @@
-type Page = Float64Array | Uint32Array | Uint8Array
-
 /**
  * A map from small whole numbers, such as the IDs of keys, to whole numbers from 0. It takes one element of a typed
  * array for each entry, where a `Map` takes about 50 bytes.
  */
 export class NumberMap {
-  /** An element is the value plus 1, or 0 if there is none. */
-  readonly #pages: (Page | undefined)[] = []
-  readonly #Page: new (length: number) => Page
+  /** An element is the value plus 1, or 0 if there is none. A page is only as wide as its values need. */
+  readonly #pages: (Uint8Array | Uint32Array | Float64Array | undefined)[] = []
   #size = 0
-
-  /** The values must be smaller than the largest number that `Page` can hold. */
-  constructor(Page: new (length: number) => Page = Float64Array) {
-    this.#Page = Page
-  }
 
   get size(): number {
     return this.#size
@@ -29,9 +21,14 @@ export class NumberMap {
   }
 
   set(id: number, value: number): void {
-    const page = (this.#pages[Math.floor(id / pageLength)] ??= new this.#Page(pageLength))
-    if (page[id % pageLength] === 0) this.#size++
-    page[id % pageLength] = value + 1
+    const [number, at, element] = [Math.floor(id / pageLength), id % pageLength, value + 1]
+    const page = (this.#pages[number] ??= new Uint8Array(pageLength))
+    if (page[at] === 0) this.#size++
+    page[at] = element
+    if (page[at] === element) return
+    const wider = element < 2 ** 32 ? new Uint32Array(page) : new Float64Array(page)
+    wider[at] = element
+    this.#pages[number] = wider
   }
 
   delete(id: number): void {
@@ -42,7 +39,7 @@ export class NumberMap {
   }
 
   /** In ascending order. */
-  *keys(): Generator<number> {
+  *keys(): Generator<number, undefined> {
     for (const [number, page] of this.#pages.entries())
       if (page !== undefined) for (let at = 0; at < pageLength; at++) if (page[at] !== 0) yield number * pageLength + at
   }

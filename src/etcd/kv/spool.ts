@@ -23,9 +23,9 @@ export class KeySpool {
   readonly #traced: KeyRange | undefined
   // The fields of `SpooledKey`, by the ID of the key.
   readonly #at = new NumberMap()
-  readonly #sizeBytes = new NumberMap(Uint32Array)
+  readonly #sizeBytes = new NumberMap()
   readonly #modRevision = new NumberMap()
-  readonly #leased = new NumberMap(Uint8Array)
+  readonly #leased = new NumberMap()
   /** For a traced key that has changed, the position in the file of its newest `EarlierVersion`. */
   readonly #earlier = new NumberMap()
 

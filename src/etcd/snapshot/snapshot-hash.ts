@@ -34,7 +34,7 @@ export function keysHash(read: ReadBytes, sizeBytes: number): KeysHash {
       index++
       if (present.size > maxKeys) throw new BrokenDatabase('it has too many keys')
     })
-  const presentIndexes = new NumberMap(Uint8Array)
+  const presentIndexes = new NumberMap()
   for (const presentIndex of present.byId.values()) presentIndexes.set(presentIndex, 1)
   const hash = new Crc32c()
   hash.update(Buffer.from('key'))

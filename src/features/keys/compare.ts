@@ -35,7 +35,7 @@ export async function compareSpools(before: KeySpool, after: KeySpool, root = de
   if (after.ids !== ids) throw new TypeError('the spools do not share their keys')
   const counts = { deleted: 0, changed: 0, created: 0, unchanged: 0, leased: 0 }
   // For each key that differs, the index of its kind in `changeKinds`.
-  const kinds = new NumberMap(Uint8Array)
+  const kinds = new NumberMap()
   for (let id = 0; id < ids.size; id++) {
     // Yield to the event loop, which signals and SSH keep-alives need.
     if (id % 1000 === 999) await nextTurn()

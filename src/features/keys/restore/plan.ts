@@ -110,7 +110,7 @@ export async function newKeyRestorePlan(
   const { standing } = present.risk
   if (!(restoreSource instanceof UndoFile))
     remarks.cautions.push(...hiddenMarks(root, restoreSource.spool, restoreSource.source.revision, present.spool))
-  const puts = new NumberMap(Uint32Array)
+  const puts = new NumberMap()
   async function* noting(steps: AsyncIterable<KeyWrite>): AsyncGenerator<KeyWrite> {
     for await (const step of steps) {
       if (step.after !== undefined) puts.set(preview.count, standing.ids.add(step.key))
@@ -149,7 +149,7 @@ export async function resumedKeyRestorePlan(file: UndoFile, selection: Selection
   const { outcomes, remarks } = await file.progress()
   const preview = new Preview(selection)
   const standing = await file.standing()
-  const puts = new NumberMap(Uint32Array)
+  const puts = new NumberMap()
   for await (const step of file.steps()) {
     if (step.after !== undefined) puts.set(step.index, standing.ids.add(step.key))
     if (!outcomes.has(step.index)) preview.add(step)

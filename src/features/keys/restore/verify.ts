@@ -52,7 +52,7 @@ async function readLostKeys(
 ): Promise<Lost> {
   const { ids } = standing
   const belowRoot = prefixRange(keyAt(selection.root, ''))
-  const intact = new NumberMap(Uint8Array)
+  const intact = new NumberMap()
   const changed: number[] = []
   const { revision } = await kv.head()
   await eachKey(kv, selection, { revision, keysOnly: true }, ({ key, createRevision, modRevision }) => {

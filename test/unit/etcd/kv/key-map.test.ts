@@ -7,7 +7,10 @@ import { KeyMap } from '#etcd/kv/key-map.ts'
 const anyKey = fc.array(fc.constantFrom(0, 1, 0x80, 0xff), { maxLength: 3 }).map((bytes) => Buffer.from(bytes))
 
 test('a KeyMap behaves like a Map', async () => {
-  const change = fc.record({ key: anyKey, value: fc.option(fc.constantFrom(0, 1, 2 ** 52), { nil: undefined }) })
+  const change = fc.record({
+    key: anyKey,
+    value: fc.option(fc.constantFrom(0, 254, 255, 2 ** 32 - 2, 2 ** 32 - 1, 2 ** 52), { nil: undefined }),
+  })
   await fc.assert(
     fc.property(fc.array(change, { maxLength: 100 }), (changes) => {
       const [map, model] = [new KeyMap(), new Map<string, number>()]
