@@ -1,4 +1,4 @@
-import { appendFileSync, createReadStream, existsSync, readdirSync } from 'node:fs'
+import { createReadStream, existsSync, readdirSync } from 'node:fs'
 import { open, rm, stat, writeFile, type FileHandle } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 
@@ -211,9 +211,9 @@ export class UndoFile {
     const handle: FileHandle = await open(this.path, 'a')
     try {
       // End a line that a crash may have cut off.
-      appendFileSync(handle.fd, '\n')
+      await handle.appendFile('\n')
       return await work(async (entry) => {
-        appendFileSync(handle.fd, `${JSON.stringify(entry)}\n`)
+        await handle.appendFile(`${JSON.stringify(entry)}\n`)
         if ('sent' in entry) await handle.datasync()
       })
     } finally {
