@@ -63,7 +63,7 @@ export function planText({ inPki, commands, namesCommands = false }: Plan, color
 }
 
 /**
- * Like `planText`, but without the list and the contents of new files, and without the unchanged lines of diffs: on
+ * Like `planText`, but without long lists and the contents of new files, and without the unchanged lines of diffs: on
  * empty hosts, they fill hundreds of lines and hide the steps.
  */
 export function briefPlanText(plan: Plan, colors: Colors, columns = Infinity): string {
@@ -77,8 +77,13 @@ export function briefPlanText(plan: Plan, colors: Colors, columns = Infinity): s
   return planText({ ...plan, commands }, colors, columns) + hint
 }
 
+/** So few missing files were probably deleted, and are worth naming. */
+const fewFiles = 2
+
 function briefChange({ why, diff, ...change }: PlannedChange): PlannedChange {
-  const reasons = why.split(', ').filter((reason) => !/^\/\S+ missing$/.test(reason))
+  const all = why.split(', ')
+  const others = all.filter((reason) => !/^\/\S+ missing$/.test(reason))
+  const reasons = all.length - others.length > fewFiles ? others : all
   const ofChangedFiles = withoutNewFiles(diff)
   return { ...change, why: reasons.join(', '), diff: ofChangedFiles && withoutContext(ofChangedFiles) }
 }

@@ -9,6 +9,7 @@ import { withDataComparison, type StatusOptions } from './deep.ts'
 import { statusOf } from './evaluate.ts'
 import { readStatus } from './read.ts'
 import { loadSections, readMachines } from './sections.ts'
+import { displayOn } from './text/status-table.ts'
 import { statusText } from './text/status-text.ts'
 
 export function status(options: StatusOptions): Promise<ExitCode> {
@@ -22,7 +23,7 @@ export function status(options: StatusOptions): Promise<ExitCode> {
     if (options.json === true) session.answer(`${jsonText(observed)}\n`)
     else {
       const colors = await loadColorsFor('stdout')
-      const text = statusText(observed, { colors, columns: stdout.columns ?? 100 }, sections)
+      const text = statusText(observed, displayOn(stdout, colors), sections)
       session.answer(`${fit(text, columnsOf(stdout))}\n`)
     }
     return observed.exitCode

@@ -16,6 +16,7 @@ import type { ClusterStatus } from './model.ts'
 import { readStatus } from './read.ts'
 import { keepConnections } from './reconnect.ts'
 import { loadSections, readMachines, type SectionReadings } from './sections.ts'
+import { displayOn } from './text/status-table.ts'
 import { statusText } from './text/status-text.ts'
 
 export interface WatchOptions extends CommonOptions {
@@ -101,7 +102,7 @@ async function openView(
   const colors = await loadColorsFor('stdout')
   const sections = await loadSections()
   const text = (status: ClusterStatus): string =>
-    fit(statusText(status, { colors, columns: stdout.columns ?? 100 }, sections), columnsOf(stdout))
+    fit(statusText(status, displayOn(stdout, colors), sections), columnsOf(stdout))
   if (json !== true && verbose !== true && stdout.isTTY && env['TERM'] !== 'dumb') {
     const screen = openScreen(stdout)
     return {

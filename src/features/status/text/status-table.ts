@@ -14,7 +14,7 @@ interface MemberColumn extends Column {
  */
 export function statusTable(
   { members, time }: ClusterStatus,
-  { colors, columns: terminalWidth }: StatusDisplay,
+  { colors, columns: terminalWidth, isPiped }: StatusDisplay,
 ): string {
   const render = (chosen: readonly MemberColumn[], maxWidth: number): string => {
     const rows = members.map((member) =>
@@ -25,7 +25,9 @@ export function statusTable(
     return table(chosen, rows, { colors, maxWidth })
   }
   const hasZones = members.some(({ zone }) => zone !== undefined)
-  const columns = allColumns.filter(({ title }) => title !== 'ZONE' || hasZones)
+  const columns = allColumns
+    .filter(({ title }) => title !== 'ZONE' || hasZones)
+    .map(({ optional, ...column }) => ({ ...column, ...(optional !== undefined && isPiped !== true && { optional }) }))
   const withoutIds = columns.filter(({ title }) => title !== 'ID')
   const tableWithoutIds = render(withoutIds, terminalWidth)
   const isRecords = tableWithoutIds.split('\n')[0]?.includes('HEALTH') !== true
@@ -39,6 +41,12 @@ export interface StatusDisplay {
   colors: Colors
   /** The width of the terminal. */
   columns: number
+  /** The reader of a log or a mail cannot widen it, so no column is left out. */
+  isPiped?: boolean
+}
+
+export function displayOn(stdout: NodeJS.WriteStream, colors: Colors): StatusDisplay {
+  return { colors, columns: stdout.columns ?? 100, isPiped: !stdout.isTTY }
 }
 
 const nearlyFullPercent = 80

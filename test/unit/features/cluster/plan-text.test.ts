@@ -130,10 +130,15 @@ test('a plan with several commands names each, and counts the restarts of all', 
   ])
 })
 
-test('a brief plan lists no missing files and no unchanged lines, and breaks only lines that are no diffs', () => {
+test('a brief plan names a single missing file', () => {
+  const wave = [{ ...change('node1', ''), why: '/etc/etcd.env missing' }]
+  expect(briefPlanText(planOfUp([], [wave]), noColors)).toContain('/etc/etcd.env missing')
+})
+
+test('a brief plan lists no long row of missing files and no unchanged lines, and breaks only lines that are no diffs', () => {
   const added = `NAME=${'a b'.repeat(20)}`
   const diff = (host: string) => unifiedDiff('/etc/etcd.env', env(host), env(host, [added]))
-  const why = '/etc/etcd.env differs, /etc/etcd.service missing'
+  const why = '/etc/etcd.env differs, /etc/etcd.service missing, /etc/a missing, /etc/b missing'
   const wave = hosts.map((host) => ({ ...change(host, diff(host)), why }))
   expect(
     briefPlanText(planOfUp([], [wave]), noColors, 50)

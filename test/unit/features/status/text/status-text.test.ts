@@ -128,6 +128,10 @@ describe('the table', () => {
     expect(text(well, 60)).toMatch(/^MEMBER +ROLE +HEALTH +QUOTA[^]*^in all rows: ETCD 3/m)
   })
 
+  test('leaves no column out in a pipe', () => {
+    expect(statusText(well, { colors: noColors, columns: 60, isPiped: true })).toMatch(/^MEMBER +node1\n[^]*^UP /m)
+  })
+
   test('lists the members as records on a very narrow terminal', () => {
     const shown = text(well, 45)
     expect(shown).toMatch(/^MEMBER +node1\nID +a1\nROLE +leader\n/m)
