@@ -5,7 +5,7 @@
 timers=$1 folders=$2 if_empty=$3 services=''; shift 3
 for timer in $timers; do
   # This fails for a timer that an interrupted run has removed already. The job mode keeps it from waiting for a service that does not stop.
-  answer=$(systemctl disable --now --job-mode=ignore-dependencies "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
+  answer=$(systemctl disable --now --no-reload --job-mode=ignore-dependencies "$timer" 2>&1) || ! systemctl is-active --quiet "$timer" || { echo "$answer" >&2; exit 1; }
   rm -rf -- "/run/systemd/system/$timer.d"
   services="$services ${timer%.timer}.service"
 done
