@@ -1,3 +1,4 @@
+// V8 stops using its cache of compiled code after any change of a flag, so call these only for large data.
 import { setFlagsFromString } from 'node:v8'
 
 /**
@@ -5,6 +6,11 @@ import { setFlagsFromString } from 'node:v8'
  * garbage. From this call on, it collects early, which costs processor time.
  */
 export function keepHeapSmall(): void {
-  setFlagsFromString('--heap-growing-percent=25')
+  collectOldGarbageEarly()
   setFlagsFromString('--semi-space-growth-factor=1')
+}
+
+/** The cheap part of `keepHeapSmall`: it leaves room for short-lived objects. */
+export function collectOldGarbageEarly(): void {
+  setFlagsFromString('--heap-growing-percent=25')
 }
