@@ -8,13 +8,15 @@ import { newMoments, type Hit } from './moments.ts'
 const isNext = finder(process.env)
 const signal = process.env['KILL_SIGNAL'] ?? 'SIGKILL'
 const write = process.stdout.write
+/** A later event may match too, and a second SIGINT would end the run at once. */
+let isSent = false
 
 function writeAndCount(this: typeof process.stdout, ...args: Parameters<typeof write>): boolean {
   const [chunk] = args
   // A write to a pipe with free buffer space is synchronous, so the line is complete before the signal.
   const more = write.apply(this, args)
-  if (isNext(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString()) !== undefined)
-    process.kill(process.pid, signal)
+  if (!isSent && isNext(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString()) !== undefined)
+    isSent = process.kill(process.pid, signal)
   return more
 }
 
