@@ -68,6 +68,8 @@ test('the steps of the manual keep the data of a forced member without stopping 
   for (const host of others) await expectDone(site.run(['member add', host]))
   expect(await hostOutput('node1', `${ownEtcdctl} get forced --print-value-only`)).toBe('yes\n')
   expect(await hostOutput('node3', 'pidof etcd')).toBe(processId)
+  // The process of node3 still has the flag, which is drift.
+  await expectDone(site.run('up'))
   await expectDone(site.run('status'))
 })
 
