@@ -109,7 +109,14 @@ function largeCasesOf({ only, links, megabytes, rounds }: Options): LargeCase[] 
   )
   const others = variants
     .filter((work) => only.includes(work))
-    .map((work): LargeCase => ({ megabytes: 100, link: 'local', works: [work], rounds: Math.min(rounds, 3) }))
+    .flatMap((work) =>
+      (work === 'killed' ? megabytes : [100]).map((size): LargeCase => ({
+        megabytes: size,
+        link: 'local',
+        works: [work],
+        rounds: Math.min(rounds, 3),
+      })),
+    )
   return [...main, ...others]
 }
 

@@ -27,7 +27,7 @@ export interface Options {
 export const usage = `npm run bench -- [--rounds 5] [--only ${parts.join()}] [--rtt 0,100] [--peers ${peers.join()}]
   [--mb 25,100,1000] [--links ${linkNames.join()}] [--publish]
 Without options all but thin, mitogen and released run, and the results are also written to docs/speed.md and bench/.
---mb and --links are for ${mainWorks.join()}. These and ${variants.join()} get at most three rounds.
+--mb and --links are for ${mainWorks.join()}, and --mb also for killed. These and ${variants.join()} get at most three rounds.
 The peer released is the last release of etcd-deploy, and also does that work.
 With --publish, the rows of these and of clients replace their earlier results there. So do ${smallRows.join()}, but only together.`
 

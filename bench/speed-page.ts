@@ -57,7 +57,8 @@ Of [the other tools](../bench/peers), \`shell\` is a script that works in parall
 sends a file to bare hosts, and \`recover\` runs while two of three hosts are frozen. \`VPN\` is 20 Mbit/s with a round trip of 50 ms. A time without a
 range comes from one round, and \`load\` is the machine's load average. Patient clients wait 10 s for each answer. Without \`--gone\`, the question
 is answered at once. These rows, and those with many leases or keys, count to the first write. Half of the leases are locks.
-In some rounds, the script needs about 10 s more for \`recover\` or for three voters, so a single round can flatter etcd-deploy.
+A killed survivor dies amid writes, so both tools must apply its log. Its files and the file of a restore are first evicted from the page cache.
+Three voters count once each has accepted a write; etcd-deploy then goes on to save the first backup.
 
 ${largeSecondsTable(large)}
 
