@@ -33,6 +33,8 @@ import {
 import { confirmAuthChanges, lockOutWarnings } from './users/consent.ts'
 import { turnOn, type AuthDifference } from './users/differences.ts'
 import { lostAccess } from './users/lost-access.ts'
+import { recordGroups } from './users/password-groups.ts'
+import { secretsIn } from './users/passwords.ts'
 import { memberForAuth, readAuthOn, type CurrentAuth } from './users/read.ts'
 
 /** Returns the key and the settings for tokens. Every command needs them for the desired state of a member. */
@@ -134,9 +136,7 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   const turnsOn = isNew && !currentAuth.isOn
   // Record the state of authentication in `pki/`, for a later restore. Ignore a failure, so that a run without changes
   // also works with a read-only `pki/`.
-  await noteAuthState(store, currentAuth).catch((error: unknown) => {
-    if (!(error instanceof DeployError)) throw error
-  })
+  await noteAuthState(store, currentAuth).catch(unlessDeployError)
   // Do not turn authentication on with an unusable password: without root's, etcd-deploy may lock itself out.
   if (turnsOn) refuseUnusable(unusable)
   const consent = await confirmAuthChanges(session, { auth, currentAuth, differences, node, observed })
@@ -148,6 +148,10 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   // With authentication on, a change can lock out clients, so they are watched meanwhile.
   if (hasWork && !currentAuth.isOn) await applyChanges()
   const refusesClients = hasWork && currentAuth.isOn && (await applyAndWatchClients(session, consent, applyChanges))
+  // An earlier release has recorded no groups of passwords. A shared `pki/` gets them only with a change, as storing it
+  // on the hosts needs its passphrase.
+  if (!hasWork && session.cluster.state === undefined)
+    await recordGroups(store, auth, secretsIn(comparison.passwords)).catch(unlessDeployError)
   if (isNew) await forgetNewCluster(store)
   if (turnsOn)
     session.emit({ type: 'note', message: `authentication is on; to see who may do what: ${suggest`auth list`}` })
@@ -164,6 +168,10 @@ async function apply(auth: Auth, session: Session, options: ChangeOptions, obser
   // other changes.
   refuseUnusable(unusable.filter(({ isNeeded }) => isNeeded))
   if (refusesClients || hasMemberUsers) session.needsAttention?.()
+}
+
+function unlessDeployError(error: unknown): void {
+  if (!(error instanceof DeployError)) throw error
 }
 
 const notChecked = 'users and roles are not checked: no healthy member was reached'

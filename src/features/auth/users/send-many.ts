@@ -46,6 +46,7 @@ export async function applyOverOneConnection(
   fence.log?.onChange()
   const kv = await sending.open()
   const forScripts: AuthDifference[] = []
+  // A failure is thrown only after the overlapping request has ended. Closing the connection would leave its result unknown.
   const failures: unknown[] = []
   const applyInOrder = async (ofSubject: typeof changes): Promise<void> => {
     for (const { difference, facts } of ofSubject) {

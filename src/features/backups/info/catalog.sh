@@ -8,12 +8,12 @@ read_info() { # backup without its ending
   set_info "$@"
 }
 # The shell reads a file byte by byte, which is too slow for all backups. So this prints an entry for each of them: one word with its name and
-# the lines of its description, joined by `|`. Characters that the shell would split or expand become `_`.
+# the lines of its description, joined by `|`. Characters that the shell would split or expand become `_`. `tail` may put a name in quotes.
 entries() { # directory of one cluster; on stdin, the names of backups
   info_files=$(sed 's/$/.info/')
   # shellcheck disable=SC2086 # One name a word
   [ -z "$info_files" ] || (cd "$1" && tail -v -n +1 -- $info_files) |
-    sed 's/[][|*?\\[:space:]]/_/g; s/^==>_\([^/]*\)\.info_<==$/ \1/' | tr '\n' '|'
+    sed 's/[][|*?\\[:space:]]/_/g; /^==>/{ s/^==>["'\''_]*/ /; s/\.info["'\'']*_<==$//; s,/,_,g; }' | tr '\n' '|'
 }
 read_entry() { # an entry. Also sets `i_name`
   usual_ifs=$IFS IFS='|'

@@ -71,6 +71,16 @@ test('the job takes no text in a description for a field, a backup or a pattern'
   expect(stdout.split('\n\n').at(-1)?.trim().split('\n')).toEqual([1, 2, 3].map(nameAt))
 })
 
+test('the job keeps descriptions apart if tail puts their names in quotes', async () => {
+  const directory = await withBackups(3)
+  writeFileSync(`${directory}/a/${nameAt(2)}.info`, 'revision=998\nsuspect=damaged\n')
+  const programs = await temporaryFolder(onTestFinished)
+  await putPrograms(programs, { tail: `PATH=\${PATH#*:}; tail "$@" | sed "s/^==> \\(.*\\) <==/==> '\\1' <==/"` })
+  const text = `${job} >/dev/null; echo; good_by_revision "$folder"`
+  const { stdout } = await runHere({ text, args: [directory] }, programs)
+  expect(stdout.split('\n\n').at(-1)?.trim().split('\n')).toEqual([1, 3].map(nameAt))
+})
+
 const nowMs = Date.now()
 
 function nameAt(daysAgo: number): string {
