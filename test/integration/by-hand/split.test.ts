@@ -56,23 +56,6 @@ test('recover gives all hosts the data of a member that was started with --force
   await expectRepair(site, /^recover --from node3/, ['node3'])
 })
 
-test('the steps of the manual keep the data of a forced member without stopping it', long, async () => {
-  const others = ['node1', 'node2'] as const
-  await forceNewCluster('node3')
-  await hostOutput('node3', `${ownEtcdctl} put forced yes`)
-  const processId = await hostOutput('node3', 'pidof etcd')
-  for (const host of others) {
-    await expect.poll(() => hostOutput(host, 'pidof etcd || :'), { timeout: 60_000, interval: 500 }).toBe('')
-    await hostOutput(host, 'mv /var/lib/etcd/member /var/lib/etcd/member.old')
-  }
-  for (const host of others) await expectDone(site.run(['member add', host]))
-  expect(await hostOutput('node1', `${ownEtcdctl} get forced --print-value-only`)).toBe('yes\n')
-  expect(await hostOutput('node3', 'pidof etcd')).toBe(processId)
-  // The process of node3 still has the flag, which is drift.
-  await expectDone(site.run('up'))
-  await expectDone(site.run('status'))
-})
-
 test('status recommends to replace a member that was restored as root and never started', long, async () => {
   await restoreAsRoot('node3')
   const { stdout, stderr } = await site.run('status')
@@ -87,6 +70,23 @@ test('recover can keep the data of such a member instead', long, async () => {
   await hostOutput('node1', `${ownEtcdctl} put state later`)
   await follow(site, /^recover --from node2/)
   expect(await hostOutput('node1', 'etcdctl get state --print-value-only')).toBe('restored\n')
+  await expectDone(site.run('status'))
+})
+
+test('the steps of the manual keep the data of a forced member without stopping it', long, async () => {
+  const others = ['node1', 'node2'] as const
+  await forceNewCluster('node3')
+  await hostOutput('node3', `${ownEtcdctl} put forced yes`)
+  const processId = await hostOutput('node3', 'pidof etcd')
+  for (const host of others) {
+    await expect.poll(() => hostOutput(host, 'pidof etcd || :'), { timeout: 60_000, interval: 500 }).toBe('')
+    await hostOutput(host, 'mv /var/lib/etcd/member /var/lib/etcd/member.old')
+  }
+  for (const host of others) await expectDone(site.run(['member add', host]))
+  expect(await hostOutput('node1', `${ownEtcdctl} get forced --print-value-only`)).toBe('yes\n')
+  expect(await hostOutput('node3', 'pidof etcd')).toBe(processId)
+  // The process of node3 still has the flag, which is drift.
+  await expectDone(site.run('up'))
   await expectDone(site.run('status'))
 })
 
