@@ -38,7 +38,7 @@ const revisions = [
   'fa422256cbcd7f62',
   'cf5d530919f7d760',
   '9d068d76c2bb1a3d',
-  'd01cfa2cb524d528',
+  '068fe56c0fae3e57',
 ]
 
 test('each change of the files on hosts has its own revision', () => {
