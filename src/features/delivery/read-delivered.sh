@@ -8,7 +8,7 @@ if [ ! -e "$1/.$2.reloaded" ]; then
   [ -z "$5" ] || [ "$(systemctl show -p LoadState -- "$5" 2>/dev/null)" != LoadState=not-found ] || echo 'lacks unit'
 fi
 [ -e "$1" ] || exit 0
-cd -- "$1"
+cd -- "$1" || exit
 for name in ca.crt "$2.crt" "$2.key"; do
   [ -f "$name" ] || continue
   sum=$(sha256sum <"$name")
