@@ -2,7 +2,6 @@ import { describeDifferences, runsAsDesired } from '#desired/compare-process.ts'
 import type { DesiredMember, DesiredState, EtcdChange, EtcdStep } from '#desired/state.ts'
 import { idsOfNewCluster } from '#etcd/member-ids.ts'
 import type { Script } from '#host/host.ts'
-import type { Cluster, NodeName } from '#inventory/model.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { hasQuorum, isHealthy, memberArguments, voters } from '#observe/members.ts'
@@ -30,9 +29,10 @@ import {
   waitForMember,
 } from './scripts/start-and-restart.ts'
 import { memberFailure, memberState } from './scripts/startup-failure.ts'
+import { bootstrapDelay, turnDelay } from './start-delay.ts'
 
 /**
- * The step that starts all stopped members and waits until they are healthy. They start at once, because with
+ * The step that starts all stopped members and waits until they are healthy. They start together, because with
  * `Type=notify`, systemd reports a member as started only when it has a quorum. A member that runs but is unhealthy is
  * waited for, or restarted if waiting cannot help.
  */
@@ -141,26 +141,19 @@ function startChanges(
   const about = { what: 'start the member', why: reasonForStart(hostState), observed }
   // `formed` means that the bootstrap is over: for the whole cluster, or according to this host's marker.
   if (formation.kind === 'formed' || hostState.formed !== undefined)
-    return [startChange(desired, member, { ...about, text: startMember, hasWholeLog: true })]
-  const pushes = pushAsItStarts(desired, name, hostState, startDelay(cluster, name))
+    return [
+      startChange(desired, member, { ...about, text: turnDelay(member, observed) + startMember, hasWholeLog: true }),
+    ]
+  const pushes = pushAsItStarts(desired, name, hostState, bootstrapDelay(cluster, name))
   const urls = cluster.nodes.map((node) => peerUrl(cluster, node))
   const { clusterId, members } = idsOfNewCluster(urls, formation.token)
   const marker = bootstrapMarkerFiles(desired, member, hostState, clusterId)
   // `pushes` begins the start, and uploads etcdutl meanwhile. If there is such a change, it has the delay already.
-  const text = pushes.length === 0 ? startDelay(cluster, name) + startAndRemember : startAndRemember
+  const text = pushes.length === 0 ? bootstrapDelay(cluster, name) + startAndRemember : startAndRemember
   const change = startChange(desired, member, { ...about, text, argsAfter: members, files: marker.files })
   const predict: EtcdChange['predict'] = (before) =>
     withHost(change.predict(before), name, (current) => withBootstrapMarker(current, marker))
   return [...pushes, { ...change, predict }]
-}
-
-/**
- * A shell line that delays the n-th member by n × 0.1 s. A new member asks each peer whether the cluster already
- * exists. If all start at the same instant, the peers listen but do not answer yet, and this costs a second.
- */
-function startDelay({ nodes }: Cluster, host: NodeName): string {
-  const position = nodes.findIndex(({ name }) => name === host)
-  return position > 0 ? `sleep ${(position / 10).toFixed(1)}\n` : ''
 }
 
 function restartStuck(desired: DesiredState, member: DesiredMember, observed: ObservedState): EtcdChange {
