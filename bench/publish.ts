@@ -1,10 +1,9 @@
-import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 
 import { mustRun } from '../test/lab/process.ts'
 import type { ClientReport } from './clients/report.ts'
-import type { CommandsReport } from './commands/samples.ts'
+import { mergeLives, type Life } from './commands/samples.ts'
 import { mergeRows, type LargeRow } from './large/rows.ts'
 import type { Report } from './report.ts'
 import { speedPage } from './speed-page.ts'
@@ -16,7 +15,7 @@ export async function publish(measured: {
   report?: Report
   large?: readonly LargeRow[]
   clients?: ClientReport
-  commands?: CommandsReport
+  lives?: readonly Life[]
 }): Promise<void> {
   const small = join(root, 'bench/result.json')
   const rows = join(root, 'bench/large/result.json')
@@ -25,12 +24,10 @@ export async function publish(measured: {
   const ofClients = join(root, 'bench/clients/result.json')
   const clients = measured.clients ?? (JSON.parse(await readFile(ofClients, 'utf8')) as ClientReport)
   const ofCommands = join(root, 'bench/commands/result.json')
-  const commands =
-    measured.commands ??
-    (existsSync(ofCommands) ? (JSON.parse(await readFile(ofCommands, 'utf8')) as CommandsReport) : undefined)
+  const lives = mergeLives(JSON.parse(await readFile(ofCommands, 'utf8')) as Life[], measured.lives ?? [])
   const files = {
-    [join(root, 'docs/speed.md')]: speedPage(report, large, clients, commands),
-    ...(commands && { [ofCommands]: `${JSON.stringify(commands, undefined, 2)}\n` }),
+    [join(root, 'docs/speed.md')]: speedPage(report, large, clients, lives),
+    [ofCommands]: `${JSON.stringify(lives, (_, value: unknown) => (typeof value === 'number' ? Number(value.toFixed(2)) : value))}\n`,
     [ofClients]: `${JSON.stringify(clients, undefined, 2)}\n`,
     [small]: `${JSON.stringify(report, undefined, 2)}\n`,
     [rows]: `${JSON.stringify(large, undefined, 2)}\n`,

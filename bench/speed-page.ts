@@ -1,7 +1,7 @@
 import { clientTable, type ClientReport } from './clients/report.ts'
 import { deletedMiB } from './clients/works.ts'
 import { commandsSection } from './commands/page.ts'
-import type { CommandsReport } from './commands/samples.ts'
+import type { Life } from './commands/samples.ts'
 import { largeSecondsTable } from './large/report.ts'
 import type { LargeRow } from './large/rows.ts'
 import { secondsTable, type Report } from './report.ts'
@@ -11,7 +11,7 @@ export function speedPage(
   { measured, machine, versions, rounds }: Report,
   large: readonly LargeRow[],
   clients: ClientReport,
-  commands: CommandsReport | undefined,
+  lives: readonly Life[],
 ): string {
   const used = Object.entries(versions)
     .filter(([name]) => name !== 'etcd-deploy')
@@ -64,7 +64,7 @@ ${largeSecondsTable(large)}
 
 \`backups.ts\`, \`journal.ts\` and \`keys.ts\` in [bench/](../bench) measure those features, and \`npm run bench:trial\` a database of up to 8 GiB.
 
-${commands === undefined ? '' : commandsSection(commands)}## Revocation list
+${commandsSection(lives)}## Revocation list
 
 A new connection took 11.6 ms with an empty list, and 19.5 ms with 2,000 entries (98 kB). The fastest tenth took at most 6.5 and 11.0 ms.
 \`node bench/revocation-list.ts\` opens 1,000 connections for each list, in turns, to one member with etcd 3.6.18. Each makes a full TLS handshake

@@ -5,12 +5,12 @@ import { cachedSnapshot, compressibleValue } from '../large/database.ts'
 import type { Release } from '../release.ts'
 import type { Size } from './sizes.ts'
 
+export const allKeysPrefix = '/data/'
 /** A tenth of the keys has this prefix, and none of these has a lease. */
-export const deletedPrefix = '/data/deleted/'
+export const deletedPrefix = `${allKeysPrefix}deleted/`
 /** Exists with every seed. */
 export const knownKey = `${deletedPrefix}known`
 
-const meanValueBytes = 760
 const batch = 100
 
 /** Returns a snapshot whose prefixes, lengths of keys and values, and TTLs are drawn from the seed. */
@@ -20,7 +20,7 @@ export function seededSnapshot(size: Size, seed: number, release: Pick<Release, 
   )
 }
 
-async function fill({ call }: Connection, { keys, leases }: Size, random: () => number): Promise<void> {
+async function fill({ call }: Connection, { keys, meanValueBytes, leases }: Size, random: () => number): Promise<void> {
   const below = (limit: number): number => Math.floor(random() * limit)
   const word = (): string =>
     random()
@@ -43,7 +43,8 @@ async function fill({ call }: Connection, { keys, leases }: Size, random: () => 
   const put = (number: number): [number, Buffer] => {
     const isDeleted = number % 10 === 0
     const name = `${skewed(owners)}/${word()}-${number}`
-    const key = number === 0 ? knownKey : isDeleted ? `${deletedPrefix}${name}` : `/data/${skewed(kinds)}/${name}`
+    const key =
+      number === 0 ? knownKey : isDeleted ? `${deletedPrefix}${name}` : `${allKeysPrefix}${skewed(kinds)}/${name}`
     const lease = !isDeleted && unusedLease <= leases && random() < (2 * leases) / keys ? unusedLease++ : undefined
     return [2, encode([2, encode([1, Buffer.from(key)], [2, compressibleValue(key, valueBytes())], [3, lease])])]
   }

@@ -13,14 +13,15 @@ import { among, wholeNumber } from '../options.ts'
 import { publish } from '../publish.ts'
 import { unpackTarball } from '../release.ts'
 import { seededSnapshot } from './data.ts'
-import { timeLife } from './life.ts'
+import { timeLife, timeManyKeys } from './life.ts'
 import { commandRows, commandsTable, shareOfLimit } from './report.ts'
-import { formats, type CommandsReport } from './samples.ts'
+import { formats, type Life } from './samples.ts'
 import { sizeNames, sizes } from './sizes.ts'
 import { Stopwatch } from './stopwatch.ts'
 
 const usage = `npm run bench:commands -- [--sizes ${sizeNames.join()}] [--formats ${formats.join()}] [--seed 1] [--publish]
 Times every command in the life of one cluster, for each size and format. Commands that only read always run in both formats.
+The size million has only the commands for keys and snapshots, on a million small keys.
 The large size needs 16 GB of memory and 50 GB of disk. --publish writes the results to docs/speed.md and bench/commands/.`
 
 try {
@@ -42,7 +43,7 @@ async function benchCommands(args: string[]): Promise<void> {
   const wantedSizes = among('sizes', values.sizes, sizeNames)
   const wantedFormats = among('formats', values.formats, formats)
   const seed = wholeNumber('seed', values.seed, 0)
-  const report: CommandsReport = { date: new Date().toISOString(), program: sourceHash(), seed, sizes: {} }
+  const lives: Life[] = []
   const parent = await mkdtemp(join(tmpdir(), 'etcd-bench-'))
   try {
     const tarball = await fetchTarball(secondNewestRelease)
@@ -52,28 +53,36 @@ async function benchCommands(args: string[]): Promise<void> {
       const say = (line: string): void => void process.stderr.write(`${name}: ${line}\n`)
       const snapshot = await seededSnapshot(size, seed, release)
       await labUp({ hosts: size.members, say })
-      const result = (report.sizes[name] = { samples: [], toolSeconds: {} })
       for (const format of wantedFormats) {
+        const about = { size: name, format, seed, date: new Date().toISOString(), program: sourceHash() }
+        const life: Life = { ...about, samples: [], toolSeconds: {}, failed: [] }
+        lives.push(life)
         const folder = await mkdtemp(join(parent, `${name}-`))
         const env = await newHome(join(folder, 'home'))
-        await timeLife(new Stopwatch({ size, format, folder, env, snapshot, release, say }, result))
+        const watch = new Stopwatch({ size, folder, env, snapshot, release, say }, life)
+        await (name === 'million' ? timeManyKeys(watch) : timeLife(watch))
         await rm(folder, { recursive: true })
+        if (life.failed.length > 0) process.exitCode = 1
+        if (values.publish) await publish({ lives: [life] })
       }
     }
-    if (values.publish) await publish({ commands: report })
   } finally {
     // After a failure, the rows so far have still taken a long time.
-    process.stdout.write(reportText(report))
+    process.stdout.write(reportText(lives))
     await rm(parent, { recursive: true, force: true })
   }
 }
 
-function reportText(report: CommandsReport): string {
-  const overLimit = sizeNames.map((size) => {
-    const rows = commandRows(report, size).filter((row) => shareOfLimit(row) > 1 || row.memoryMiB > 300)
-    return rows.length === 0 ? '' : `Over the limit at the size ${size}: ${rows.map(({ name }) => name).join('; ')}\n`
+function reportText(lives: readonly Life[]): string {
+  const sections = [...Map.groupBy(lives, ({ size }) => size)].map(([size, ofSize]) => {
+    const rows = commandRows(lives, size)
+    const over = rows.filter((row) => shareOfLimit(row) > 1 || row.memoryMiB > 300).map(({ name }) => name)
+    const failed = ofSize.flatMap((life) => life.failed)
+    const list = (title: string, names: string[]): string =>
+      names.length === 0 ? '' : `${title}: ${names.join('; ')}\n`
+    return `## ${size}\n\n${commandsTable(rows)}\n\n${list('Over the limit', over)}${list('Failed', failed)}`
   })
-  return `${commandsTable(report)}\n\n${overLimit.join('')}`
+  return sections.join('\n')
 }
 
 /** Creates a home directory that knows the lab's hosts, and returns the environment of its user. */

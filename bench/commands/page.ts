@@ -1,5 +1,6 @@
-import { commandsTable } from './report.ts'
-import type { CommandsReport } from './samples.ts'
+import { markdownTable } from '../markdown-table.ts'
+import { commandRows, commandText, secondsText } from './report.ts'
+import type { Life } from './samples.ts'
 import { sizes } from './sizes.ts'
 
 /** The rows that a user would look up. The terminal shows all. */
@@ -24,17 +25,38 @@ const shown = [
 ]
 
 /** Returns the section of docs/speed.md. */
-export function commandsSection(report: CommandsReport): string {
+export function commandsSection(lives: readonly Life[]): string {
+  const [small, tenth, large, million] = (['small', 'tenth', 'large', 'million'] as const).map(
+    (size) => new Map(commandRows(lives, size).map((row) => [row.name, row])),
+  )
+  const cells = (name: string, row = large?.get(name)): string[] => [
+    secondsText(row?.seconds),
+    secondsText(row?.baseline?.of === 'tools' ? row.baseline.seconds : undefined),
+    row?.memoryMiB.toFixed(0) ?? '–',
+  ]
+  const rows = shown.map((name) => [
+    commandText(name),
+    ...[small, tenth].map((ofSize) => secondsText(ofSize?.get(name)?.seconds)),
+    ...cells(name),
+  ])
+  const ofMillion = ['snapshot restore', 'snapshot test', 'keys diff', 'keys restore'].map((name) => [
+    commandText(name),
+    ...cells(name, million?.get(name)),
+  ])
   const { members, keys, leases, users, backups } = sizes.large
   const count = (number: number): string => number.toLocaleString('en-US')
   return `## Commands on a large cluster
 
-\`npm run bench:commands\` times every command once in the life of one cluster, with data drawn from the seed ${report.seed}. The large cluster has
-${members} members, 1 GB, ${count(keys)} keys, ${count(leases)} leases, ${count(users)} users and ${count(backups)} backups. \`tenth\` has the same members and a tenth of the rest, and \`small\`
-has ${sizes.small.members} members and ${count(sizes.small.keys)} keys. The \`keys\` commands work on a tenth of the keys. \`MiB\` is the controller's peak memory. The baseline is the
-time of etcd's own tools for that work, such as one snapshot and one start for each new member, or else that of the small cluster.
+\`npm run bench:commands\` times every command once, with data drawn from a seed. The large cluster has ${members} members, 1 GB, ${count(keys)} keys,
+${count(leases)} leases, ${count(users)} users and ${count(backups)} backups. \`tenth\` has a tenth of that on ${members} members, and \`small\` has ${count(sizes.small.keys)} keys on ${sizes.small.members}.
+The \`keys\` commands handle a tenth of the keys. \`tools\` adds up what etcd's own tools or Go client need on the large cluster, such as one snapshot
+and one start for each new member. \`MiB\` is the controller's peak memory.
 
-${commandsTable(report, shown)}
+${markdownTable(['command', 'small', 'tenth', 'large', 'tools', 'MiB'], rows)}
+
+With all of a million small keys, on three members:
+
+${markdownTable(['command', 'seconds', 'tools', 'MiB'], ofMillion)}
 
 `
 }

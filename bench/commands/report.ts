@@ -1,64 +1,55 @@
 import { markdownTable } from '../markdown-table.ts'
-import type { CommandsReport, Format, Sample, SizeResult, ToolWork } from './samples.ts'
-import { sizeNames, type SizeName } from './sizes.ts'
+import type { Format, Life, Sample, ToolWork } from './samples.ts'
+import type { SizeName } from './sizes.ts'
 
+/** The sample of a command that is furthest above its baseline, with the times of both formats. */
 export interface CommandRow {
   name: string
-  /** Of the slower format. */
   seconds: number
+  baseline: { of: 'tools' | 'small'; seconds: number } | undefined
   byFormat: Partial<Record<Format, number>>
   memoryMiB: number
-  baseline: { of: 'tools' | 'small'; seconds: number } | undefined
 }
 
 /** A command should take at most three times its baseline, plus a second. */
-export function shareOfLimit({ seconds, baseline }: CommandRow): number {
+export function shareOfLimit({ seconds, baseline }: Pick<CommandRow, 'seconds' | 'baseline'>): number {
   return baseline === undefined ? 0 : seconds / (3 * baseline.seconds + 1)
 }
 
 /** One row for each command, the worst first. */
-export function commandRows({ sizes }: CommandsReport, size: SizeName): CommandRow[] {
-  const { samples = [], toolSeconds = {} } = sizes[size] ?? {}
-  return [...Map.groupBy(samples, ({ name }) => name)]
-    .map(([name, same]): CommandRow => {
-      const small = sizes.small?.samples.filter((sample) => sample.name === name) ?? []
-      return {
-        name,
-        seconds: slowest(same),
-        byFormat: Object.fromEntries(same.map(({ format, seconds }) => [format, seconds])),
-        memoryMiB: Math.max(...same.map(({ memoryMiB }) => memoryMiB)),
-        baseline: baselineOf(same[0]?.byTools, toolSeconds, small),
-      }
-    })
+export function commandRows(lives: readonly Life[], size: SizeName): CommandRow[] {
+  const small = lives.flatMap((life) => (life.size === 'small' ? life.samples : []))
+  const samples = lives
+    .filter((life) => life.size === size)
+    .flatMap((life) => life.samples.map((sample) => ({ ...sample, baseline: baselineOf(sample, life, small) })))
     .toSorted((a, b) => shareOfLimit(b) - shareOfLimit(a))
+  return [...Map.groupBy(samples, ({ name }) => name)].map(([name, same]) => ({
+    name,
+    seconds: same[0]?.seconds ?? 0,
+    baseline: same[0]?.baseline,
+    byFormat: Object.fromEntries(same.toReversed().map(({ format, seconds }) => [format, seconds])),
+    memoryMiB: Math.max(...same.map(({ memoryMiB }) => memoryMiB)),
+  }))
 }
 
 function baselineOf(
-  byTools: Sample['byTools'],
-  toolSeconds: SizeResult['toolSeconds'],
+  { name, byTools }: Sample,
+  { toolSeconds }: Life,
   small: readonly Sample[],
 ): CommandRow['baseline'] {
-  if (byTools === undefined) return small.length === 0 ? undefined : { of: 'small', seconds: slowest(small) }
+  if (byTools === undefined) {
+    const times = small.flatMap((sample) => (sample.name === name ? sample.seconds : []))
+    return times.length === 0 ? undefined : { of: 'small', seconds: Math.min(...times) }
+  }
   const parts = Object.entries(byTools).map(([work, times]) => times * (toolSeconds[work as ToolWork] ?? 0))
   return { of: 'tools', seconds: parts.reduce((sum, seconds) => sum + seconds, 0) }
 }
 
-function slowest(samples: readonly Sample[]): number {
-  return Math.max(...samples.map(({ seconds }) => seconds))
-}
-
-/** All rows of the largest size that was measured, beside their times at the smaller sizes. */
-export function commandsTable(report: CommandsReport, names?: readonly string[]): string {
-  const measured = sizeNames.filter((size) => report.sizes[size] !== undefined)
-  const [smaller, largest = 'small'] = [measured.slice(0, -1), measured.at(-1)]
-  const others = smaller.map((size) => commandRows(report, size))
-  const all = commandRows(report, largest)
-  const rows = names === undefined ? all : names.flatMap((name) => all.filter((row) => row.name === name))
+export function commandsTable(rows: readonly CommandRow[]): string {
   return markdownTable(
-    ['command', ...smaller, `${largest}, text`, `${largest}, JSON`, 'MiB', 'baseline', 'ratio'],
+    ['command', 'text', 'JSON', 'MiB', 'baseline', 'ratio'],
     rows.map(({ name, seconds, byFormat, memoryMiB, baseline }) => [
-      name.replace(/^[^:]+/, '`$&`'),
-      ...others.map((ofSize) => secondsText(ofSize.find((row) => row.name === name)?.seconds)),
+      commandText(name),
       secondsText(byFormat.text),
       secondsText(byFormat.json),
       memoryMiB.toFixed(0),
@@ -68,6 +59,10 @@ export function commandsTable(report: CommandsReport, names?: readonly string[])
   )
 }
 
-function secondsText(seconds: number | undefined): string {
+export function commandText(name: string): string {
+  return name.replace(/^[^:]+/, '`$&`')
+}
+
+export function secondsText(seconds: number | undefined): string {
   return seconds?.toFixed(seconds < 10 ? 1 : 0) ?? '–'
 }

@@ -6,8 +6,6 @@ export type Format = (typeof formats)[number]
 /** The work of etcd's own tools, of which the baselines are made. `start` and `defrag` are for one member. */
 export type ToolWork =
   | 'start'
-  | 'status'
-  | 'members'
   | 'hashkv'
   | 'defrag'
   | 'save'
@@ -26,19 +24,28 @@ export interface Sample {
   name: string
   format: Format
   seconds: number
+  /** On the controller. */
+  cpuSeconds: number
   memoryMiB: number
   byTools?: ByTools
 }
 
-export interface SizeResult {
-  samples: Sample[]
-  toolSeconds: Partial<Record<ToolWork, number>>
-}
-
-export interface CommandsReport {
+/** The life of one cluster. Lives of different runs can stand side by side, as each has its own baselines. */
+export interface Life {
+  size: SizeName
+  /** The format of the commands that change something. */
+  format: Format
+  seed: number
   date: string
   /** The hash of etcd-deploy's source. */
   program: string
-  seed: number
-  sizes: Partial<Record<SizeName, SizeResult>>
+  samples: Sample[]
+  toolSeconds: Partial<Record<ToolWork, number>>
+  /** The rows whose command has failed. */
+  failed: string[]
+}
+
+/** Replaces the earlier lives that were measured again. */
+export function mergeLives(earlier: readonly Life[], later: readonly Life[]): Life[] {
+  return [...new Map([...earlier, ...later].map((life) => [`${life.size} ${life.format}`, life])).values()]
 }

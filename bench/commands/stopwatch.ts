@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
@@ -6,20 +6,18 @@ import type { Inventory } from '#inventory/define.ts'
 import type { NodeName } from '../../test/lab/lab.ts'
 import { measure } from '../measure.ts'
 import { ownCommand } from '../tools.ts'
-import { formats, type ByTools, type Format, type SizeResult, type ToolWork } from './samples.ts'
+import { formats, type ByTools, type Format, type Life, type ToolWork } from './samples.ts'
 import type { Size } from './sizes.ts'
 
 export interface Trial {
   size: Size
-  /** The format of the commands that change something. */
-  format: Format
   /** The directory of the controller. */
   folder: string
   env: Record<string, string>
   snapshot: string
   /** The unpacked release that the cluster begins with. */
   release: { version: string; tarball: string; folder: string }
-  say(line: string): void
+  say: (line: string) => void
 }
 
 interface Row {
@@ -33,36 +31,33 @@ interface Row {
   isTextOnly?: true
 }
 
-/** Runs commands in the directory of a controller, and adds their times to `result`. */
+/** Runs commands in the directory of a controller, and adds their times to `life`. */
 export class Stopwatch {
   readonly trial: Trial
-  readonly result: SizeResult
+  readonly life: Life
   readonly file: string
   #readings = 0
 
-  constructor(trial: Trial, result: SizeResult) {
-    this.result = result
+  constructor(trial: Trial, life: Life) {
+    this.life = life
     this.trial = trial
     this.file = join(trial.folder, 'inventory.ts')
   }
 
-  /** Times a command that changes nothing, in both formats. Returns its text. */
-  async reads(command: string, row: Row = {}): Promise<string> {
-    const outputs = []
-    for (const format of row.isTextOnly ? (['text'] as const) : formats)
-      outputs.push(await this.#time(command, row, format))
-    return outputs[0] ?? ''
+  /** Times a command that changes nothing, in both formats. */
+  async reads(command: string, row: Row = {}): Promise<void> {
+    for (const format of row.isTextOnly ? (['text'] as const) : formats) await this.#time(command, row, format)
   }
 
-  changes(command: string, row: Row = {}): Promise<string> {
-    return this.#time(command, row, row.isTextOnly ? 'text' : this.trial.format)
+  changes(command: string, row: Row = {}): Promise<void> {
+    return this.#time(command, row, row.isTextOnly ? 'text' : this.life.format)
   }
 
   async tool(work: ToolWork, run: () => Promise<unknown>): Promise<void> {
     const begunMs = performance.now()
     await run()
     const seconds = (performance.now() - begunMs) / 1000
-    this.result.toolSeconds[work] = seconds
+    this.life.toolSeconds[work] = seconds
     this.trial.say(`tools, ${work}: ${seconds.toFixed(2)} s`)
   }
 
@@ -84,19 +79,24 @@ export class Stopwatch {
     await this.write({ ...(await this.inventory()), ...keys })
   }
 
-  async #time(command: string, { args = [], about, byTools, cwd }: Row, format: Format): Promise<string> {
-    const { folder } = this.trial
+  async #time(command: string, { args = [], about, byTools, cwd }: Row, format: Format): Promise<void> {
+    const { folder, say } = this.trial
     const words = [...command.split(' '), ...(format === 'json' ? ['--json'] : []), ...args]
     const own = ownCommand(words, { folder }, [])
     const output = join(folder, 'output')
     const env = { ...own.env, ...this.trial.env }
     const shell = ['sh', '-c', inDirectory, 'sh', cwd ?? folder, output]
-    const { cost } = await measure({ args: [...shell, ...own.args], env }, folder, 3_600_000)
     const name = about === undefined ? command : `${command}: ${about}`
-    const { seconds, memoryMiB } = cost
-    this.result.samples.push({ name, format, seconds, memoryMiB, ...(byTools && { byTools }) })
-    this.trial.say(`${name}, ${format}: ${seconds.toFixed(2)} s, ${memoryMiB.toFixed(0)} MiB`)
-    return readFile(output, 'utf8')
+    try {
+      const { cost } = await measure({ args: [...shell, ...own.args], env }, folder, 3_600_000)
+      this.life.samples.push({ name, format, ...cost, ...(byTools && { byTools }) })
+      const { seconds, cpuSeconds, memoryMiB } = cost
+      say(`${name}, ${format}: ${seconds.toFixed(2)} s, ${cpuSeconds.toFixed(2)} s of CPU, ${memoryMiB.toFixed(0)} MiB`)
+    } catch (error) {
+      // A large life takes long, and most later commands still work.
+      this.life.failed.push(name)
+      say(`${name}, ${format}: failed: ${(error as Error).message}`)
+    }
   }
 }
 

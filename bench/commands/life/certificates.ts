@@ -4,20 +4,18 @@ import { signByHand } from '../../../test/integration/signer/sign-by-hand.ts'
 import { companyCa } from '../../../test/unit/pki/signer/company-ca.ts'
 import type { Stopwatch } from '../stopwatch.ts'
 
-export async function renewKeys(watch: Stopwatch): Promise<void> {
-  const { members } = watch.trial.size
+export async function renewCertificates(watch: Stopwatch): Promise<void> {
   await watch.changes('certs issue', { args: ['guest', '--out', 'issued'], isTextOnly: true })
   await watch.changes('certs export', { args: ['guest', '--format', 'pem', '--out', 'exported'], isTextOnly: true })
   await watch.changes('certs revoke', { args: ['guest', '--yes'] })
   await watch.reads('certs list')
   await watch.changes('rotate-certs', { args: ['--yes'] })
-  await watch.changes('tls isolate-peers', { args: ['--yes'] })
-  await watch.changes('auth rotate-key', { args: ['--yes'], byTools: { start: members } })
 }
 
-export async function replaceCa(watch: Stopwatch): Promise<void> {
+export async function replaceKeys(watch: Stopwatch): Promise<void> {
   const ca = companyCa()
   const members = (await watch.members()).length
+  await watch.changes('auth rotate-key', { args: ['--yes'], byTools: { start: members } })
   const files = ['--ca-cert', ca.chain, '--ca-key', ca.key]
   await watch.changes('certs import-ca', { args: files, isTextOnly: true })
   const rotation = ['--allow-downtime', '--to', 'imported', '--yes', '--no-pause', '--no-snapshot']

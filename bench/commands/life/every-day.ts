@@ -6,13 +6,11 @@ import { onFirstHost } from '../hosts.ts'
 import type { Stopwatch } from '../stopwatch.ts'
 
 export async function look(watch: Stopwatch): Promise<void> {
-  await watch.tool('status', () => onFirstHost('etcdctl endpoint status --cluster'))
-  await watch.tool('members', () => onFirstHost('etcdctl member list'))
   await watch.tool('hashkv', () => onFirstHost('etcdctl endpoint hashkv --cluster --command-timeout 10m'))
-  await watch.reads('status', { byTools: { status: 1 } })
+  await watch.reads('status')
   await watch.reads('status --deep', { byTools: { hashkv: 1 } })
-  await watch.reads('member list', { byTools: { members: 1 } })
-  await watch.reads('space', { byTools: { status: 1 } })
+  await watch.reads('member list')
+  await watch.reads('space')
   await watch.reads('up', { about: 'nothing to do' })
   for (const command of [
     'plan',

@@ -17,7 +17,11 @@ export async function changeMembers(watch: Stopwatch): Promise<void> {
   await watch.changes('member add', { args: ['node3', '--yes'], byTools: join })
   await watch.changes('change-ip', { args: ['node2', otherAddress('node2'), ...quickly], byTools: { start: 1 } })
   await watch.edit({ binaries: { file: await fetchTarball(newestRelease) } })
-  await watch.changes('upgrade', { args: [newestRelease, ...quickly], byTools: { start: watch.trial.size.members } })
+  // After a restore, each member first restarts for a snapshot of its log.
+  await watch.changes('upgrade', {
+    args: [newestRelease, ...quickly],
+    byTools: { start: 2 * watch.trial.size.members },
+  })
 }
 
 /** The majority of the hosts dies, and the others form a new cluster. */
@@ -30,4 +34,6 @@ export async function recover(watch: Stopwatch): Promise<void> {
   await sleep(5000)
 
   await watch.changes('recover', { args: ['--gone', lost.join(), '--yes'], byTools: rebuilding(survivors) })
+  // This compares each password again, by a login.
+  await watch.changes('up', { about: 'after recover', args: ['--yes'], byTools: { addUsers: 1 } })
 }

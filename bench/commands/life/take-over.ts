@@ -53,4 +53,6 @@ export async function adopt(watch: Stopwatch): Promise<void> {
   await watch.changes('adopt', { args: [address, ...labLoginOptions, '--binaries', release.tarball, '--yes'], cwd })
   const consent = ['--yes', '--allow-downtime', '--no-snapshot']
   await watch.changes('adopt --convert', { args: consent, cwd, byTools: { start: 1 } })
+  await watch.changes('tls enable', { args: ['--no-pause', ...consent], cwd, byTools: { start: 2 } })
+  await watch.changes('tls isolate-peers', { args: ['--yes', '--allow-downtime'], cwd, byTools: { start: 1 } })
 }
