@@ -4,16 +4,9 @@ import { failedWith, KvError, kvReason } from './errors.ts'
 import type { Call, Grpc } from './grpc.ts'
 import { rangeAnswer, rangeRequest, txnAnswer, txnRequest, watchAnswer, watchRequest } from './messages.ts'
 import type { RangeAnswer, RangeOptions, TxnAnswer } from './messages.ts'
-import {
-  allKeys,
-  isInRange,
-  prefixRange,
-  type KeyEvent,
-  type KeyRange,
-  type KeyValue,
-  type Transaction,
-} from './model.ts'
+import { allKeys, type KeyEvent, type KeyRange, type KeyValue, type Transaction } from './model.ts'
 import type { Field, ProtobufMessage } from './protobuf.ts'
+import { RangeParts } from './range-parts.ts'
 
 /**
  * Calls etcd's API for keys, leases and users. etcd applies overlapping calls in any order. Failures are `KvError`s.
@@ -55,20 +48,12 @@ export class KvClient {
     return this.range({ key: allKeys.key }, { countOnly: true })
   }
 
-  /**
-   * Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. For each
-   * page, etcd also counts all keys up to the end of the requested range, which is slow for a large one. So such a
-   * range is split by key prefix into parts, and each request ends with its part.
-   */
+  /** Reads a range at one revision, in key order. Pages are small, because the member holds each one in memory. */
   async *pages(range: KeyRange, options: Pick<RangeOptions, 'revision' | 'keysOnly'> = {}): AsyncGenerator<KeyValue[]> {
-    let key = range.key
     let limit = keysInFirstPage
     let revision = options.revision
-    /** Parts are nested. These are the ends of those that contain `key`, the innermost last. */
-    const partEnds: Buffer[] = []
-    for (;;) {
-      const end = partEnds.at(-1)
-      const part = { ...range, key, ...(end && { end }) }
+    const parts = new RangeParts(range)
+    for (let part = parts.next; part !== undefined; part = parts.next) {
       const page = await this.range(part, { ...options, revision, limit }).catch((error: unknown) => {
         if (!failedWith(error, 'answer-too-large') || limit === 1) throw error
       })
@@ -78,20 +63,9 @@ export class KvClient {
         continue
       }
       revision ??= page.revision
-      const last = page.kvs.at(-1)
-      if (last !== undefined) yield page.kvs
-      // This part is complete: continue in the enclosing one, if there is any.
-      if (last === undefined || !page.more) {
-        if (end === undefined) return
-        key = end
-        partEnds.pop()
-        continue
-      }
-      // A zero byte at the end gives the smallest key that follows the last one.
-      key = Buffer.concat([last.key, Buffer.of(0)])
-      // Too many keys remain in this part, so start a smaller part within it.
-      const nearer = page.count > maxKeysPerPart ? nearerEnd(part, last.key) : undefined
-      if (nearer !== undefined) partEnds.push(nearer)
+      if (page.kvs.length > 0) yield page.kvs
+      parts.advance(page)
+      if (!page.more) continue
       const sizeBytes = page.kvs.reduce((sum, each) => sum + each.key.length + each.value.length, 0)
       // Aim at `pageBytes` for the next page, assuming that its keys are as large as these.
       limit = Math.min(maxKeysPerPage, limitFactor * limit, Math.ceil((limit * pageBytes) / sizeBytes))
@@ -248,17 +222,3 @@ const keysInFirstPage = 16
 /** The number of keys per page shrinks by this factor after a too large answer, and grows by at most this factor. */
 const limitFactor = 8
 const maxKeysPerPage = 1000
-/** A part of a range with more keys than this is split further. */
-const maxKeysPerPart = 16 * maxKeysPerPage
-
-/**
- * Returns an earlier end for the range: that of the shortest prefix of `key` whose keys end inside the range. For the
- * key `/registry/a` in the range from `/` to `0`, that prefix is `/r`, and the end is `/s`.
- */
-function nearerEnd(range: KeyRange, key: Buffer): Buffer | undefined {
-  for (let length = 1; length <= key.length; length++) {
-    const { end } = prefixRange(key.subarray(0, length))
-    if (end !== undefined && end.compare(key) > 0 && isInRange(range, end)) return end
-  }
-  return undefined
-}

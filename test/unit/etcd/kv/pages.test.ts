@@ -10,6 +10,11 @@ const value = Buffer.alloc(0)
 test.each([
   ['all keys', allKeys, (index: number) => `/app/s${index % 50}/k${index}`],
   ['a prefix', prefixRange(Buffer.from('/app/')), (index: number) => `/app/long/${index}`],
+  [
+    'long directories',
+    allKeys,
+    (index: number) => `/registry/${['configmaps', 'deployments', 'pods'][index % 3]}/space-${index % 53}/${index}`,
+  ],
   ['the highest bytes', allKeys, (index: number) => `\xff\xff${index.toString(4).replaceAll('3', '\xff')}`],
 ])('the pages of %s do not make etcd count all further keys again and again', async (_, range, nameOf) => {
   const names = Array.from({ length: count }, (_, index) => nameOf(index)).toSorted()
@@ -29,7 +34,7 @@ test.each([
   const found: string[] = []
   for await (const page of kv.pages(range)) for (const { key } of page) found.push(key.toString('latin1'))
   expect(found.join() === names.join()).toBe(true)
-  expect(counted / count).toBeLessThan(30)
+  expect(counted / count).toBeLessThan(15)
   expect(requests.mock.calls.length).toBeLessThan(count / 500)
   expect(new Set(requests.mock.calls.slice(1).map(([, options]) => options?.revision))).toEqual(new Set([7]))
 })
