@@ -26,7 +26,7 @@ const shown = [
 
 /** Returns the section of docs/speed.md. */
 export function commandsSection(lives: readonly Life[]): string {
-  const [small, tenth, large, million] = (['small', 'tenth', 'large', 'million'] as const).map(
+  const [small, large, million] = (['small', 'large', 'million'] as const).map(
     (size) => new Map(commandRows(lives, size).map((row) => [row.name, row])),
   )
   const cells = (name: string, row = large?.get(name)): string[] => [
@@ -34,11 +34,7 @@ export function commandsSection(lives: readonly Life[]): string {
     secondsText(row?.baseline?.of === 'tools' ? row.baseline.seconds : undefined),
     row?.memoryMiB.toFixed(0) ?? '–',
   ]
-  const rows = shown.map((name) => [
-    commandText(name),
-    ...[small, tenth].map((ofSize) => secondsText(ofSize?.get(name)?.seconds)),
-    ...cells(name),
-  ])
+  const rows = shown.map((name) => [commandText(name), secondsText(small?.get(name)?.seconds), ...cells(name)])
   const ofMillion = ['snapshot restore', 'snapshot test', 'keys diff', 'keys restore'].map((name) => [
     commandText(name),
     ...cells(name, million?.get(name)),
@@ -48,11 +44,11 @@ export function commandsSection(lives: readonly Life[]): string {
   return `## Commands on a large cluster
 
 \`npm run bench:commands\` times every command once, with data drawn from a seed. The large cluster has ${members} members, 1 GB, ${count(keys)} keys,
-${count(leases)} leases, ${count(users)} users and ${count(backups)} backups. \`tenth\` has a tenth of that on ${members} members, and \`small\` has ${count(sizes.small.keys)} keys on ${sizes.small.members}.
+${count(leases)} leases, ${count(users)} users and ${count(backups)} backups. The small one has ${count(sizes.small.keys)} keys on ${sizes.small.members}.
 The \`keys\` commands handle a tenth of the keys. \`tools\` adds up what etcd's own tools or Go client need on the large cluster, such as one snapshot
 and one start for each new member. \`MiB\` is the controller's peak memory.
 
-${markdownTable(['command', 'small', 'tenth', 'large', 'tools', 'MiB'], rows)}
+${markdownTable(['command', 'small', 'large', 'tools', 'MiB'], rows)}
 
 With all of a million small keys, on three members:
 

@@ -1,16 +1,15 @@
-// V8 stops using its cache of compiled code after any change of a flag, so call these only for large data.
 import { setFlagsFromString } from 'node:v8'
 
-/**
- * For a run that holds very many objects. V8 lets a heap grow to four times what is in use before it collects the
- * garbage. From this call on, it collects early, which costs processor time.
- */
-export function keepHeapSmall(): void {
-  collectOldGarbageEarly()
-  setFlagsFromString('--semi-space-growth-factor=1')
-}
+/** V8 stops using its cache of compiled code after any change of a flag, which matters only to short runs. */
+const longRunMs = 3000
 
-/** The cheap part of `keepHeapSmall`: it leaves room for short-lived objects. */
-export function collectOldGarbageEarly(): void {
-  setFlagsFromString('--heap-growing-percent=25')
+/**
+ * V8 lets a heap grow to four times what is in use before it collects the garbage, and gives 64 MiB to new objects.
+ * Once a run has lasted some seconds, this makes it collect early instead, which costs processor time.
+ */
+export function keepHeapSmallInLongRun(): void {
+  setTimeout(() => {
+    setFlagsFromString('--heap-growing-percent=25')
+    setFlagsFromString('--semi-space-growth-factor=1')
+  }, longRunMs).unref()
 }

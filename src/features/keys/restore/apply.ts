@@ -1,5 +1,4 @@
 import { DeployError, exitCode, type ExitCode } from '#base/errors.ts'
-import { collectOldGarbageEarly } from '#base/small-heap.ts'
 import { storedSuggestion, suggest } from '#base/suggest.ts'
 import { task } from '#engine/task.ts'
 import type { CommonOptions } from '#session/options.ts'
@@ -152,15 +151,12 @@ export function reportResult(
 
 /** The time that clients get to react to the restored keys. */
 const reactionTimeMs = 3000
-const manyKeys = 50_000
 
 /** Writes the keys, and emits the same events as a change of a host does, so that the usual progress output shows. */
 async function writeWithProgress(
   { session: { emit, signal }, member, root }: Run,
   { file, preview, isResumed }: KeyRestorePlan,
 ): Promise<WriteResult> {
-  // Batches that wait for their answer count as old objects, and would pile up.
-  if (preview.count > manyKeys) collectOldGarbageEarly()
   const change = { id: 'keys', host: member.name, what: 'write the keys' }
   const why = file.header.origin
   const startMs = performance.now()

@@ -2,7 +2,6 @@ import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { DeployError, refusedError } from '#base/errors.ts'
-import { keepHeapSmall } from '#base/small-heap.ts'
 import { suggest } from '#base/suggest.ts'
 import { hostOf } from '#engine/observe.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
@@ -45,15 +44,11 @@ async function readLocks(session: Session, location: DatabaseLocation): Promise<
   const allTtls = await readPages(session, location, storedTtls)
   const ttls = onlyShortLeases(allTtls)
   if (ttls.size === 0) return { ttls, allTtls, locks: [] }
-  if (ttls.size > manyLocks) keepHeapSmall()
   const locks = await ('host' in location
     ? locksOnHost(session, location, [...ttls.keys()])
     : locksInFile(location.file, session.signal))
   return { ttls, allTtls, locks: locks.toSorted((a, b) => (a.key < b.key ? -1 : 1)) }
 }
-
-/** Up to this number, a restore stays below 300 MiB by itself. */
-const manyLocks = 15_000
 
 /** A host needs about this long to list the keys of one lease, as it starts a process for each. */
 const listingMsPerLease = 20
