@@ -1,6 +1,6 @@
 import { exitCode, usageError, DeployError } from '#base/errors.ts'
 import { ownVersion } from '#base/own-version.ts'
-import { keepHeapSmallInLongRun } from '#base/small-heap.ts'
+import { keepHeapSmall } from '#base/small-heap.ts'
 
 export async function main(args: readonly string[]): Promise<number> {
   // Answered before any other module is loaded, because scripts and shell prompts call it often.
@@ -8,7 +8,7 @@ export async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(`${ownVersion()}\n`)
     return exitCode.done
   }
-  keepHeapSmallInLongRun()
+  keepHeapSmall()
   // If a reader closes the pipe (`| head`), a run that changes hosts must continue.
   process.stdout.on('error', reportUnlessClosed)
   process.stderr.on('error', () => {})

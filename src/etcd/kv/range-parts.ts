@@ -4,7 +4,7 @@ import { isInRange, prefixRange, type KeyRange } from './model.ts'
 /** A part with more keys than this is split further. */
 const maxKeysPerPart = 16_000
 /** After so many empty parts in a row, it is cheaper to let etcd find the next key. */
-const maxEmptyGuesses = 3
+const maxEmptyGuesses = 2
 
 /**
  * Chooses the range of each request for the pages of a large range. For each page, etcd counts all keys up to the end
