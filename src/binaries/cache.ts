@@ -14,7 +14,7 @@ export type BinaryName = (typeof binaryNames)[number]
 export interface BinaryFile extends Sums {
   path: string
   size: number
-  /** A compressed copy, which is sent to the hosts. Not set for files that belong to the user. */
+  /** A compressed copy, which is sent to the hosts. */
   gzip?: { path: string; size: number }
 }
 
@@ -75,21 +75,12 @@ export async function fillFolder(
     const entry = await make(folder)
     // Sync the files before the entry lists them: after a power cut, a file may have its size and time, but not its
     // content.
-    for (const { path } of filesOf(entry)) syncPath(path)
-    await writeEntry(cache, key, entry)
+    for (const { path } of filesOf(entry)) if (path.startsWith(`${folder}/`)) syncPath(path)
+    writeFiles([{ path: join(cache, `${key}.json`), content: JSON.stringify(entry), publicMode: 0o600 }])
     await removeUnusedDirectories(cache)
     return entry
   } catch (error) {
     await rm(folder, { recursive: true, force: true }).catch(() => {})
-    throw explainWriteError(error, cache)
-  }
-}
-
-export async function writeEntry(cache: string, key: string, entry: CacheEntry): Promise<void> {
-  try {
-    await makeCache(cache)
-    writeFiles([{ path: join(cache, `${key}.json`), content: JSON.stringify(entry), publicMode: 0o600 }])
-  } catch (error) {
     throw explainWriteError(error, cache)
   }
 }
@@ -136,7 +127,7 @@ async function removeUnusedDirectories(cache: string): Promise<void> {
   const entries = await Promise.all(
     names.filter((name) => name.endsWith('.json')).map((name) => readEntryFile(join(cache, name))),
   )
-  const listedFiles = entries.flatMap((entry) => Object.values(entry?.files ?? {}).map((file) => file.path))
+  const listedFiles = entries.flatMap((entry) => (entry === undefined ? [] : filesOf(entry).map(({ path }) => path)))
   for (const name of names.filter((each) => !each.endsWith('.json'))) {
     const path = join(cache, name)
     const stats = await stat(path).catch(() => undefined)

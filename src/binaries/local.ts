@@ -2,13 +2,13 @@ import { join, resolve } from 'node:path'
 
 import { DeployError, exitCode } from '#base/errors.ts'
 import type { BinarySource } from '#inventory/model.ts'
-import { binaryNames, fillFolder, readEntry, readStamp, writeEntry, type CacheEntry, type Stamp } from './cache.ts'
+import { binaryNames, fillFolder, readEntry, readStamp, type BinaryName, type CacheEntry, type Stamp } from './cache.ts'
 import { refuseOtherVersion } from './check-version.ts'
 import { readSha256, readSums } from './checksums.ts'
 import { checkElf } from './elf.ts'
 import type { BinaryRequest } from './get.ts'
 import { shortHash } from './release.ts'
-import { unpack } from './unpack.ts'
+import { compress, unpack } from './unpack.ts'
 
 /** Unpacks the user's tarball into the cache, and again if it has changed. */
 export async function fromTarball(
@@ -41,7 +41,7 @@ export async function fromTarball(
   return entry.files
 }
 
-/** Uses binaries directly from the user's directory. The cache only stores their checksums. */
+/** Uses binaries directly from the user's directory. The cache has their checksums and compressed copies. */
 export async function fromFolder(
   path: string,
   { version, arch, signal }: BinaryRequest,
@@ -53,17 +53,25 @@ export async function fromFolder(
   // etcdutl exists since 3.5.
   const etcdutl = await readStamp(join(folder, 'etcdutl')).catch(() => undefined)
   // `readEntry` has checked the files that the entry lists, but would not notice that etcdutl was added.
-  if (cached !== undefined && (cached.files.etcdutl === undefined) === (etcdutl === undefined)) return cached.files
-  const files: CacheEntry['files'] = {}
-  for (const name of binaryNames.filter((each) => each !== 'etcdutl' || etcdutl !== undefined)) {
+  if (cached?.files.etcd?.gzip !== undefined && (cached.files.etcdutl === undefined) === (etcdutl === undefined))
+    return cached.files
+  const names = binaryNames.filter((name) => name !== 'etcdutl' || etcdutl !== undefined)
+  const stamps = new Map<BinaryName, Stamp>()
+  for (const name of names) {
     const file = join(folder, name)
-    const stamp = await stampOrRefuse(file)
+    stamps.set(name, await stampOrRefuse(file))
     await checkElf(file, name, arch)
     await refuseOtherVersion(file, name, version)
-    files[name] = { path: file, ...(await readSums(file, signal)), ...stamp }
   }
-  await writeEntry(cache, key, { v: 3, files })
-  return files
+  const entry = await fillFolder(cache, key, async (inCache) => {
+    const files = [...stamps].map(async ([name, stamp]) => {
+      const file = join(folder, name)
+      const gzip = await compress(file, join(inCache, `${name}.gz`), signal)
+      return [name, { path: file, ...(await readSums(file, signal)), ...stamp, gzip }] as const
+    })
+    return { v: 3, files: Object.fromEntries(await Promise.all(files)) }
+  })
+  return entry.files
 }
 
 async function stampOrRefuse(path: string): Promise<Stamp> {

@@ -41,15 +41,17 @@ export async function checkedFiles(
   const files = await Promise.all(
     [...sums].map(async ([name, itsSums]) => {
       const path = join(folder, name)
-      return [name, { path, ...itsSums, ...(await readStamp(path)), gzip: await compress(path, signal) }] as const
+      return [
+        name,
+        { path, ...itsSums, ...(await readStamp(path)), gzip: await compress(path, `${path}.gz`, signal) },
+      ] as const
     }),
   )
   return Object.fromEntries(files)
 }
 
 /** Compresses a file for the transfer. A higher level would need 50 % more time to save another 2 %. */
-async function compress(path: string, signal: AbortSignal): Promise<{ path: string } & Stamp> {
-  const to = `${path}.gz`
+export async function compress(path: string, to: string, signal: AbortSignal): Promise<{ path: string } & Stamp> {
   const out = createWriteStream(to, { flags: 'wx', mode: 0o600, flush: true })
   await pipeline(createReadStream(path), createGzip({ level: 4 }), out, { signal })
   return { path: to, ...(await readStamp(to)) }

@@ -355,7 +355,7 @@ describe('files of the user', () => {
     expect((await get(source, await temporaryFolder())).etcd.sha256).toBe(sha256(elf(amd64, 'etcd')))
   })
 
-  test('the programs in a directory are used directly, and their checksums are cached until a file changes', async () => {
+  test('the programs in a directory are used directly, and their checksums and compressed copies are cached until a file changes', async () => {
     const folder = await temporaryFolder()
     const cache = await temporaryFolder()
     await writeFile(join(folder, 'etcd'), elf(amd64, 'one'))
@@ -366,8 +366,11 @@ describe('files of the user', () => {
       size: elf(amd64, 'one').length,
       sha256: sha256(elf(amd64, 'one')),
       blake2b: createHash('blake2b512').update(elf(amd64, 'one')).digest('hex'),
+      gzip: { path: expect.stringContaining(cache), size: expect.any(Number) },
     })
     await writeFile(join(folder, 'etcd'), elf(amd64, 'another'))
+    const { gzip } = (await get(source, cache)).etcd
+    expect(gunzipSync(await readFile(gzip?.path ?? ''))).toEqual(Buffer.from(elf(amd64, 'another')))
     expect((await get(source, cache)).etcd.sha256).toBe(sha256(elf(amd64, 'another')))
     await writeFile(join(folder, 'etcdutl'), elf(amd64, 'utl'))
     expect((await get(source, cache)).etcdutl?.sha256).toBe(sha256(elf(amd64, 'utl')))
