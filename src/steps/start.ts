@@ -4,6 +4,7 @@ import { idsOfNewCluster } from '#etcd/member-ids.ts'
 import type { Script } from '#host/host.ts'
 import { peerUrl } from '#inventory/network/urls.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
+import { databaseFile } from '#observe/data/stored-database.ts'
 import { hasQuorum, isHealthy, memberArguments, voters } from '#observe/members.ts'
 import { certificateAddressPattern, peersToReach } from '#observe/network/peer-connections.ts'
 import {
@@ -95,13 +96,17 @@ export const startBeforeRestart: EtcdStep = {
 }
 
 /**
- * Whether an unhealthy member has run for so long that waiting is useless. The limit is 30 s, or twice the start
- * timeout if the member may still be loading its data.
+ * Whether an unhealthy member has run for so long that waiting is useless. The limit is 30 s after the time that its
+ * database may have needed to load, or twice the start timeout if it may still be loading.
  */
-function isStuck({ formation }: DesiredState, { node }: DesiredMember, { unit, process }: ReachedHost): boolean {
+function isStuck({ cluster, formation }: DesiredState, { node }: DesiredMember, hostState: ReachedHost): boolean {
+  const { unit, process, files } = hostState
   const mayBeLoading = unit.active !== 'active' && formation.kind === 'formed'
-  return (process?.upS ?? 0) > (mayBeLoading ? (2 * node.timeouts.startMs) / 1000 : 30)
+  const loadingS = (files.get(databaseFile(clusterOn(cluster, node)))?.size ?? 0) / slowestLoadBytesPerS
+  return (process?.upS ?? 0) > (mayBeLoading ? (2 * node.timeouts.startMs) / 1000 : 30 + loadingS)
 }
+
+const slowestLoadBytesPerS = 5e6
 
 /**
  * Returns true if the cluster is down and only a restart of all members at once can help, because a single restarted

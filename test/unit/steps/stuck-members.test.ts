@@ -40,6 +40,15 @@ describe('up', () => {
     expect(made(observed(['node2', hanging('node2', upS, active)]))).toEqual([`node2: ${what}`])
   })
 
+  test.each([
+    [150, 'wait for the member'],
+    [300, 'restart the member'],
+  ])('the time to load a large database does not count, after %i s', (upS, what) => {
+    const database = { type: 'file', mode: 0o600, owner: 'etcd', group: 'etcd', size: 1e9, modifiedS: 0 } as const
+    const large = { ...hanging('node2', upS), files: new Map([['/var/lib/etcd/member/snap/db', database]]) }
+    expect(made(observed(['node2', large]))).toEqual([`node2: ${what}`])
+  })
+
   test('restarts no member of a formed cluster that only has no quorum', () => {
     const now = observed(['node2', hanging('node2', 90)], ['node3', hanging('node3', 90)])
     expect(made(now)).toEqual(['node2: wait for the member', 'node3: wait for the member'])
