@@ -26,6 +26,8 @@ export async function timeLife(watch: Stopwatch): Promise<void> {
   await replaceKeys(watch)
   await deleteUsers(watch)
   const copies = await fetchState(watch)
+  // It adds a port to the inventory, for which a later command would restart the members.
+  await watch.changes('monitoring', { args: ['--out', 'monitoring', '--yes'], isTextOnly: true })
   await watch.changes('down', { args: ['--yes'] })
   await useSigner(watch)
   await restoreState(watch, copies)

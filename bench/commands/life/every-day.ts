@@ -24,7 +24,6 @@ export async function look(watch: Stopwatch): Promise<void> {
   ])
     await watch.reads(command)
   await watch.reads('exec', { args: ['--', 'hostname'] })
-  await watch.changes('monitoring', { args: ['--out', 'monitoring', '--yes'], isTextOnly: true })
   await writeFile(join(watch.trial.folder, 'mark.ts'), markingPlaybook)
   await watch.changes('run', { args: ['./mark.ts'] })
 }
