@@ -55,8 +55,7 @@ Of [the other tools](../bench/peers), \`shell\` is a script that works in parall
 
 \`by hand\` is [a script](../bench/peers/by-hand.sh) with etcd's tools and without checks. The values have 8 KiB, and compress to a fifth. A restore
 sends a file to bare hosts, and \`recover\` runs while two of three hosts are frozen. \`VPN\` is 20 Mbit/s with a round trip of 50 ms. A time without a
-range comes from one round, and \`load\` is the machine's load average. Patient clients wait 10 s for each answer. Without \`--gone\`, the question
-is answered at once. These rows, and those with many leases or keys, count to the first write. Half of the leases are locks.
+range comes from one round, and \`load\` is the machine's load average. Restores and \`recover\` count to the first write.
 A killed survivor dies amid writes, so both tools must apply its log. Its files and the file of a restore are first evicted from the page cache.
 Three voters count once each has accepted a write; etcd-deploy then goes on to save the first backup.
 

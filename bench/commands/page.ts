@@ -21,7 +21,6 @@ const shown = [
   'recover',
   'keys diff',
   'keys restore',
-  'space --reclaim',
 ]
 
 /** Returns the section of docs/speed.md. */
@@ -46,7 +45,7 @@ export function commandsSection(lives: readonly Life[]): string {
 \`npm run bench:commands\` times every command once, with data drawn from a seed. The large cluster has ${members} members, 1 GB, ${count(keys)} keys,
 ${count(leases)} leases, ${count(users)} users and ${count(backups)} backups. The small one has ${count(sizes.small.keys)} keys on ${sizes.small.members}.
 The \`keys\` commands handle a tenth of the keys. \`tools\` adds up what etcd's own tools or Go client need on the large cluster, such as one snapshot
-and one start for each new member. \`MiB\` is the controller's peak memory.
+and one start for each new member. \`recover\` leaves three members, whose users are then deleted. \`MiB\` is the controller's peak memory.
 
 ${markdownTable(['command', 'small', 'large', 'tools', 'MiB'], rows)}
 

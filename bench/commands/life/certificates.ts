@@ -15,7 +15,7 @@ export async function renewCertificates(watch: Stopwatch): Promise<void> {
 export async function replaceKeys(watch: Stopwatch): Promise<void> {
   const ca = companyCa()
   const members = (await watch.members()).length
-  await watch.changes('auth rotate-key', { args: ['--yes'], byTools: { start: members } })
+  await watch.changes('auth rotate-key', { args: ['--yes', '--allow-downtime'], byTools: { start: members } })
   const files = ['--ca-cert', ca.chain, '--ca-key', ca.key]
   await watch.changes('certs import-ca', { args: files, isTextOnly: true })
   const rotation = ['--allow-downtime', '--to', 'imported', '--yes', '--no-pause', '--no-snapshot']

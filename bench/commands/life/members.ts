@@ -33,7 +33,9 @@ export async function recover(watch: Stopwatch): Promise<void> {
   // The survivors notice that they have no quorum.
   await sleep(5000)
 
-  await watch.changes('recover', { args: ['--gone', lost.join(), '--yes'], byTools: rebuilding(survivors) })
+  // A single survivor may not know whether its last write was committed, and then a person must choose the source.
+  const source = survivors === 1 ? ['--from', 'node1'] : []
+  await watch.changes('recover', { args: ['--gone', lost.join(), ...source, '--yes'], byTools: rebuilding(survivors) })
   // This compares each password again, by a login.
   await watch.changes('up', { about: 'after recover', args: ['--yes'], byTools: { addUsers: 1 } })
 }
