@@ -1,6 +1,5 @@
 import { exitCode, usageError, DeployError } from '#base/errors.ts'
 import { ownVersion } from '#base/own-version.ts'
-import { keepHeapSmall } from '#base/small-heap.ts'
 
 export async function main(args: readonly string[]): Promise<number> {
   // Answered before any other module is loaded, because scripts and shell prompts call it often.
@@ -8,7 +7,6 @@ export async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(`${ownVersion()}\n`)
     return exitCode.done
   }
-  keepHeapSmall()
   // If a reader closes the pipe (`| head`), a run that changes hosts must continue.
   process.stdout.on('error', reportUnlessClosed)
   process.stderr.on('error', () => {})
@@ -17,13 +15,15 @@ export async function main(args: readonly string[]): Promise<number> {
     if (terminal.columns === 0) terminal.columns = 80
     if (terminal.rows === 0) terminal.rows = 24
   }
-  const [{ program }, { readCommandLine }, { setTypedCommand }] = await Promise.all([
+  const [{ program }, { readCommandLine }, { setTypedCommand }, { keepHeapSmall }] = await Promise.all([
     import('./program.ts'),
     import('./command-line.ts'),
     import('#base/suggest.ts'),
+    import('#base/small-heap.ts'),
   ])
   // `help member add` means `member add --help`.
   if (args[0] === 'help' && args.length > 2) return main([...args.slice(1), '--help'])
+  keepHeapSmall()
   let code: number = exitCode.done
   const root = program(ownVersion(), (answer) => (code = answer))
   const line = readCommandLine(root, args)
