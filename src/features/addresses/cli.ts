@@ -17,7 +17,7 @@ export function addChangeIp(root: Command, end: (code: ExitCode) => void): void 
   withHostOptions(changeIp, [
     'change-ip node2 10.0.0.9',
     'change-ip node2 --client-port 2479',
-    'change-ip --map 10.0.0.1=10.1.0.1,10.0.0.2=10.1.0.2,10.0.0.3=10.1.0.3',
+    'change-ip --map 10.0.0.1=10.1.0.1,10.0.0.2=10.1.0.2',
     'change-ip --map new-addresses.txt --keep-old',
     'change-ip',
     'change-ip --abort',

@@ -33,8 +33,8 @@ export function addCluster(root: Command, end: (code: ExitCode) => void): void {
   })
   withHostOptions(init, [
     'init',
-    `init --cluster prod --etcd ${recommendedRelease} --nodes '10.0.0.1 10.0.0.2 10.0.0.3' --ssh-user deploy`,
-    `init dr.ts --cluster dr --etcd ${recommendedRelease} --nodes db1=10.1.0.1 --ssh-user root --tls off --no-try`,
+    `init --cluster prod --etcd ${recommendedRelease} --nodes db1,db2,db3`,
+    `init dr.ts --cluster dr --etcd ${recommendedRelease} --nodes dr1 --no-try`,
   ])
     .description('create an inventory: ask for all values without a flag, and test the hosts; never overwrites a file')
     .argument('[file]', 'file to create (default: inventory.ts)')

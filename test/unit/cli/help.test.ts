@@ -27,6 +27,10 @@ describe.each(all.map(({ name, command }) => [name, command] as const))('%s --he
   const help = helpOf(command)
   const examples = [...help.matchAll(/^ {2}\$ etcd-deploy (.*)$/gm)].map(([, line = '']) => line)
 
+  test('fits 80 columns', () => {
+    expect(help.split('\n').filter((line) => line.length > 80)).toEqual([])
+  })
+
   test('has examples of this command with valid options', () => {
     expect(examples.length).toBeGreaterThan(0)
     const known = command.options.flatMap(({ long, short }) => [long, short])

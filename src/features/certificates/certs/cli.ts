@@ -49,7 +49,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
 
   const exportClient = declareCommand(certs, 'export', { kind: 'reads', needs: 'the inventory' })
   withInventoryOptions(exportClient, [
-    'certs export apiserver --format secret | kubectl apply --server-side -n kube-system -f -',
+    'certs export apiserver --format secret --out secret.yaml',
     'certs export backup --format p12 --out backup.p12',
   ])
     .description('export an issued client certificate as PEM files, PKCS#12 or a Kubernetes Secret')
@@ -85,7 +85,7 @@ export function addCerts(root: Command, end: (code: ExitCode) => void): void {
 
   const importCa = declareCommand(certs, 'import-ca', { kind: 'changes', needs: 'the inventory' })
   withInventoryOptions(importCa, [
-    'certs import-ca --ca-cert /etc/etcd/pki/ca.crt --ca-key /etc/etcd/pki/ca.key',
+    'certs import-ca --ca-cert ca.crt --ca-key ca.key',
     'certs import-ca prod.ts --p12 ca.p12 --passphrase file:ca.pass',
   ])
     .description('import an existing CA, before the first up or for rotate-certs --ca --to imported')
