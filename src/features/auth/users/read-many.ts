@@ -14,7 +14,7 @@ export async function readUsersAndRoles(
   const kv = await openKvOn(host, access, signal)
   // Each request is a raft entry, and those that overlap share one fsync.
   const each = async <T>(names: string[], read: (name: string) => Promise<T>): Promise<Map<string, T>> =>
-    new Map(await inParallel(names, async (name) => [name, await read(name)] as const))
+    new Map(await inParallel(names, async (name) => [name, await read(name)] as const, requestsAtOnce))
   const permissionsOf = async (role: string): Promise<Permission[]> =>
     (await kv.permissionsOf(role)).map(({ type, key, end }) => ({ access: accesses[type] ?? accesses[0], key, end }))
   try {
@@ -26,3 +26,6 @@ export async function readUsersAndRoles(
     kv.close()
   }
 }
+
+/** Far below the 5,000 unapplied entries from which etcd refuses the requests of clients. */
+const requestsAtOnce = 256
