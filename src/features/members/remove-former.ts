@@ -3,7 +3,7 @@ import { suggest } from '#base/suggest.ts'
 import { layoutOf } from '#deployed/layout.ts'
 import { refuse } from '#engine/refuse.ts'
 import { endMembers } from '#features/cluster/api.ts'
-import type { Cluster, NodeName, SshTarget } from '#inventory/model.ts'
+import type { Cluster, Node, NodeName, SshTarget } from '#inventory/model.ts'
 import { observeHosts } from '#observe/hosts.ts'
 import { reached } from '#observe/state.ts'
 import { hasSamePeerAddress, type FormerMember } from '#pki/state.ts'
@@ -36,6 +36,18 @@ export async function findFormerMember(
         member.peer.address === nameOrAddress ||
         (member.name === nameOrAddress && namesakes.every((node) => hasSamePeerAddress(node, member))),
     )
+}
+
+/** Warns if the name of a present member is also that of a former one, whose host the user may want to clean up. */
+export async function warnOfFormerNamesake({ state, emit }: Session, node: Node): Promise<void> {
+  for (const former of (await state.openPki())?.records.ended ?? [])
+    if (former.name === node.name && !hasSamePeerAddress(former, node))
+      emit({
+        type: 'warning',
+        host: node.name,
+        message: `this removes the present member at ${node.peer.address}, not the former one at ${former.peer.address}`,
+        next: [`to clean up the former host instead: ${suggest`member remove ${former.peer.address}`}`],
+      })
 }
 
 /** The connection that `removeFormerMember` needs beside those of the inventory. */

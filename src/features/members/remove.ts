@@ -51,7 +51,7 @@ import {
   removePendingCleanup,
 } from './pending-cleanup.ts'
 import { leavingProblems, removing } from './removal-checks.ts'
-import { findFormerMember, formerMemberTarget, removeFormerMember } from './remove-former.ts'
+import { findFormerMember, formerMemberTarget, removeFormerMember, warnOfFormerNamesake } from './remove-former.ts'
 import { isNamedBy, isId, leaverNamed, leaverRecorded } from './removed-member.ts'
 import { sharesNameOrHost, leavingNodes, replacedArgument, replacedRecord, withNodes } from './suspended.ts'
 
@@ -352,6 +352,7 @@ async function editInventory(
 ): Promise<Pick<EditedInventory, 'open'>> {
   const { cluster, ask } = session
   const node = cluster.nodes.find(({ name }) => name === target.name)
+  if (node !== undefined) await warnOfFormerNamesake(session, node)
   const editing = { ...session, purpose: `remove ${target.name} from the cluster permanently` }
   // `--abort` restores the node from the recorded lines.
   if (

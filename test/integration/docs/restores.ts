@@ -22,8 +22,8 @@ export function restores(site: Site, reader: Reader): Record<string, Followed> {
       steps: {
         'etcd-deploy recover': lostHosts,
         'etcd-deploy recover --gone node2,node3': lostHosts,
-        'etcd-deploy member remove node2': lostHosts,
         'etcd-deploy member remove 10.0.0.3': lostHosts,
+        'etcd-deploy member remove node2': lostHosts,
         'etcd-deploy snapshot save backup.db': {
           before: async () => {
             await beginWithReadme(site)

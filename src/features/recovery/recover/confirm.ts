@@ -14,7 +14,7 @@ import type { LockDecision } from '../locks/decide.ts'
 import { stepsBeforeRestore } from '../locks/messages.ts'
 import type { Data } from '../restore/data.ts'
 import { confirmDeadHosts } from '../restore/dead-hosts.ts'
-import { namesOf } from '../restore/members.ts'
+import { inventoryLossLines, namesOf } from '../restore/members.ts'
 import { warnOfNewerSnapshot } from '../restore/newer-snapshots.ts'
 import { checkRestore } from '../restore/obstacles.ts'
 import { warnOfReplaced } from '../restore/old-cluster.ts'
@@ -133,13 +133,16 @@ function lossText(
   return `the last writes will be lost if they have reached only ${unused.join(', ') || 'members without data'}`
 }
 
-async function askToEndCluster({ session, observed, gone }: Situation, consequences: Consequences): Promise<void> {
+async function askToEndCluster(
+  { session, fullSession, observed, gone }: Situation,
+  consequences: Consequences,
+): Promise<void> {
   const { cluster, ask } = session
   const v2 = v2Sentence(v2KeysOf(observed))
   const question = [
     `recover replaces the cluster ${cluster.name} with a new one on ${namesOf(cluster.nodes).join(', ')}.`,
     'The old data is renamed, not deleted.',
-    ...(gone.length === 0 ? [] : [`The inventory will no longer have ${namesOf(gone).join(', ')}.`]),
+    ...inventoryLossLines(fullSession.cluster, gone),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
   ]
   warnOfDependents(session, [...observed.hosts.keys()], observed)

@@ -47,6 +47,17 @@ export function isAmong(members: readonly Node[], node: Node): boolean {
   return members.some((member) => hasSamePeerAddress(member, node))
 }
 
+/** The nodes that leave the inventory. A node that has got a new host stays, although its old member is gone. */
+export function deadNodesOf({ nodes }: Pick<Cluster, 'nodes'>, gone: readonly Node[]): Node[] {
+  return nodes.filter((node) => isAmong(gone, node))
+}
+
+/** The sentence of a question that names these nodes, if there are any. */
+export function inventoryLossLines(cluster: Pick<Cluster, 'nodes'>, gone: readonly Node[]): string[] {
+  const names = namesOf(deadNodesOf(cluster, gone))
+  return names.length === 0 ? [] : [`The inventory will no longer have ${names.join(', ')}.`]
+}
+
 export function namesOf(members: readonly Node[]): NodeName[] {
   return [...new Set(members.map(({ name }) => name))].toSorted()
 }

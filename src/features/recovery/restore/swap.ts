@@ -18,7 +18,7 @@ import { recoverName } from '../operation-names.ts'
 import type { Prepared } from '../prepare/ahead.ts'
 import { userProblems } from '../users/settle.ts'
 import { snapshotToUpload } from './data.ts'
-import { namesOf } from './members.ts'
+import { deadNodesOf, namesOf } from './members.ts'
 import { checkStillStopped } from './old-cluster.ts'
 import { applyOldLogs } from './old-logs.ts'
 import { hostsWithFittingFiles } from './older-pki.ts'
@@ -90,9 +90,8 @@ export async function swapAndStart(
   })
   await session.keptLocks?.end()
   // Dead hosts get no certificates of clients: they leave `deliver.to` with their nodes.
-  const deliveries = session.cluster.deliveries?.filter(
-    ({ machine }) => !namesOf(situation.gone).includes(machine.name),
-  )
+  const deadNames = namesOf(deadNodesOf(situation.fullSession.cluster, situation.gone))
+  const deliveries = session.cluster.deliveries?.filter(({ machine }) => !deadNames.includes(machine.name))
   await deliverOrWarn({ ...session, cluster: { ...session.cluster, ...(deliveries && { deliveries }) } }, options)
   leaveUrgentTasks(session, userWarnings)
   if (writeError !== undefined) throw writeError

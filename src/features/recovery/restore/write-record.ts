@@ -6,7 +6,7 @@ import { initialCluster } from '#inventory/network/urls.ts'
 import { recordedOperation } from '#preflight/unfinished.ts'
 import { beginOperation, locatedRecordOf } from '#session/operation/record.ts'
 import { withLocks } from '#session/with-locks.ts'
-import { isAmong } from './members.ts'
+import { deadNodesOf } from './members.ts'
 import type { Restoration } from './recorded.ts'
 import type { Situation } from './situation.ts'
 import { leaveTasks } from './tasks.ts'
@@ -47,7 +47,7 @@ export async function writeRestoreRecord(situation: Situation, record: Operation
   // The dead hosts may still have secrets on their disks.
   const leaving = { hosts: gone, observed: observation.observed, endsCluster: true }
   const secretWarnings = await readKnownSecrets(fullSession, leaving)
-  const deadNodes = fullSession.cluster.nodes.filter((node) => isAmong(gone, node))
+  const deadNodes = deadNodesOf(fullSession.cluster, gone)
   let written: OperationRecord | undefined
   const write = async (operation: OperationRecord): Promise<void> => {
     session.emit({ type: 'operation-step', operation: record.name, step: 'record' })

@@ -11,7 +11,7 @@ import { etcdAuthProblems } from '#preflight/etcd-auth.ts'
 import { notConfirmed } from '#session/confirm.ts'
 import { warnOfDependents } from '#session/warn-of-dependents.ts'
 import { stepsBeforeRestore } from '../locks/messages.ts'
-import { namesOf } from '../restore/members.ts'
+import { inventoryLossLines, namesOf } from '../restore/members.ts'
 import { printConsequences } from '../restore/question.ts'
 import type { Situation } from '../restore/situation.ts'
 import type { RestoreDecision } from './decide.ts'
@@ -59,7 +59,7 @@ export async function askToReplace(
   if (!(await ask.typed(questionOf(situation), cluster.name, '--yes'))) throw notConfirmed()
 }
 
-function questionOf({ session: { cluster }, observed, gone }: Situation): string {
+function questionOf({ session: { cluster }, fullSession, observed, gone }: Situation): string {
   const v2 = v2Sentence(v2KeysOf(observed))
   return [
     `The restore replaces the cluster ${cluster.name} with a new one on ${namesOf(cluster.nodes).join(', ')}.`,
@@ -67,7 +67,7 @@ function questionOf({ session: { cluster }, observed, gone }: Situation): string
       .slice(1)
       .map(({ hosts }) => `The writes that only ${hosts.join(', ')} took as a separate cluster are lost too.`),
     'The old data is renamed, not deleted.',
-    ...(gone.length === 0 ? [] : [`The inventory will no longer have ${namesOf(gone).join(', ')}.`]),
+    ...inventoryLossLines(fullSession.cluster, gone),
     ...(v2 === undefined ? [] : [`Also, ${v2}.`]),
   ].join(' ')
 }
