@@ -66,6 +66,10 @@ export async function changeCaPassphrase(keys: CaKeys, old: Secret, trusted: rea
   return opened.length > 0
 }
 
+export function hasUnencryptedCaKey(keys: CaKeys): boolean {
+  return allKeys(keys).some(({ key }) => !isEncrypted(key))
+}
+
 /** OWASP's figure for PBKDF2 with HMAC-SHA-256 (2023). */
 const iterations = 600_000
 

@@ -4,7 +4,7 @@ import { DeployError, refusedError } from '#base/errors.ts'
 import type { Secret } from '#base/secret.ts'
 import { suggest } from '#base/suggest.ts'
 import type { Signer } from '#inventory/model.ts'
-import { changeCaPassphrase, openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
+import { changeCaPassphrase, hasUnencryptedCaKey, openCaKey, type CaKeys, type Passphrase } from './ca-key.ts'
 import type { KeyPair } from './ca.ts'
 import { matchesKey } from './certificate.ts'
 import { ClusterRecords } from './cluster-records.ts'
@@ -69,6 +69,10 @@ export class PkiStore extends PkiReader {
     const { generation } = this.crlSigner
     for (const ca of this.authorities)
       if (ca.generation === generation && ca.isSigner !== true && ca.hasNoKey !== true) await this.#issuer(ca)
+  }
+
+  get hasUnencryptedKey(): boolean {
+    return hasUnencryptedCaKey(this.#keys())
   }
 
   /** Gives all CA keys the passphrase of this store instead of `old`. Returns false if they have it already. */

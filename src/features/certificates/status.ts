@@ -45,6 +45,7 @@ export const certificatesSection: StatusSection<Json, PkiStore | undefined> = {
       ...rejectedWarnings(facts),
       ...unrecordedWarnings(facts, pki),
       ...keylessWarnings(facts, pki),
+      ...unencryptedWarnings(facts, pki),
       ...tooShortWarnings(facts, pki),
       ...unrevokedWarnings(facts, pki),
     ],
@@ -108,6 +109,15 @@ function keylessWarnings({ cluster, observed }: StatusFacts, pki: PkiStore | und
   if (reachedHosts(observed).some(([, hostState]) => hostState.operation !== undefined)) return []
   const message = 'pki/ lacks the key of the CA, so members get no new certificates'
   return [{ host: undefined, message, next: [`replace the CA: ${suggest`rotate-certs --ca`}`], severity: 'attention' }]
+}
+
+/** A passphrase that was added later takes effect at the next signature, which may be years away. */
+function unencryptedWarnings({ cluster }: StatusFacts, pki: PkiStore | undefined): StatusWarning[] {
+  const { passphrase, signer } = cluster.pki
+  if (passphrase === undefined || signer !== undefined || cluster.tls.mode === 'off' || !pki?.hasUnencryptedKey)
+    return []
+  const message = 'the inventory sets tls.pki.passphrase, but a CA key in pki/ is not encrypted yet'
+  return [{ host: undefined, message, next: [`to encrypt it: ${suggest`rotate-certs`}`], severity: 'attention' }]
 }
 
 /** Warns of keys that should have been revoked. An unfinished operation revokes them at its end. */

@@ -1,3 +1,6 @@
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 
 import { labReset, type NodeName } from '../../lab/lab.ts'
@@ -11,11 +14,20 @@ let site: Site
 
 beforeAll(async () => {
   await labReset(hosts)
-  site = await newSite({ nodes: hosts, tls: { pki: { passphrase: { env: 'CA_PASSPHRASE' } } } })
+  site = await newSite({ nodes: hosts })
   site.env['CA_PASSPHRASE'] = 'the passphrase of the CA'
   await expectDone(site.run('up'))
 })
 afterAll(() => site.remove())
+
+test('a passphrase that is set later needs attention until rotate-certs has encrypted the key of the CA', async () => {
+  site.edit({ tls: { pki: { passphrase: { env: 'CA_PASSPHRASE' } } } })
+  const status = await site.run('status')
+  expect([status.code, status.stdout]).toEqual([4, expect.stringContaining('is not encrypted yet')])
+  await expectDone(site.run('rotate-certs'))
+  expect(readFileSync(join(site.pki, 'test/1/ca.key'), 'utf8')).toContain('BEGIN ENCRYPTED PRIVATE KEY')
+  await expectDone(site.run('status'))
+})
 
 test('rotate-certs --on revokes the previous keys of that host on all members, and no others', async () => {
   const [ofNode1, ofNode2] = [await copyKeys('node1'), await copyKeys('node2')]
