@@ -34,7 +34,7 @@ export async function readKnownSecrets(
   const next = secretsToChange([cluster, lastApplied], { ...leaving, hasAdoptedCa: hasAdoptedCa(store) })
   if (next.length === 0) return []
   const names = [...new Set(leaving.hosts.map(({ name }) => name))].join(', ')
-  const message = 'it had secrets that only you can change; do so unless you still trust the host and its disks'
+  const message = 'the disks there may still have secrets that only you can change; do so unless you trust those disks'
   return [warningOn(names, { code: 'secrets-to-change', message, next })]
 }
 
@@ -70,7 +70,7 @@ export function secretsToChange(
     hosts.some((host) => runsMaintain(cluster, host, observed)) &&
       `pki/, the SSH key and the secrets of its maintain timer: move the timer with ${suggest`maintain --uninstall`} there and ${suggest`maintain --install`} elsewhere, then see ${manual('docs/shared-state.md#when-an-administrator-leaves')}`,
     cluster.state !== undefined &&
-      `the passphrase of the shared state, if it can be guessed: ${suggest`state passphrase --generate`}, then: ${rotateCa}`,
+      `the passphrase of the shared state, if it can be guessed: ${suggest`state passphrase`}, then put the new one into its source, and run: ${rotateCa}`,
     isCaAdopted && `the key of the adopted CA, if the previous tool kept it there: ${rotateCa}`,
   ].filter((line) => line !== false)
 }

@@ -43,7 +43,7 @@ test.each<[string, Cluster, Case, RegExp[]]>([
   ['a delivery to it', delivering('node3'), {}, [/certs revoke app/]],
   ['a delivery that was deleted with the node', delivering('node1'), { applied: delivering('node3') }, [/revoke app/]],
   ['a delivery to another host', delivering('node1'), {}, []],
-  ['a shared state', cluster({ state: { passphrase: secret } }), {}, [/state passphrase --generate/]],
+  ['a shared state', cluster({ state: { passphrase: secret } }), {}, [/state passphrase, then .*rotate-certs --ca$/]],
   ['an adopted CA', plain, { hasAdoptedCa: true }, [/rotate-certs --ca$/]],
   ['a timer of maintain', plain, { file: ['node3', maintainTimerFiles(plain).timer, ''] }, [/maintain --install/]],
   ['a schedule on the dead host', plain, { file: scheduledOn('node3.example.org') }, [/maintain --install/]],
