@@ -71,7 +71,7 @@ refuseCarriageReturns(resolve(import.meta.dirname, '..'))
  */
 await build({
   input: {
-    main: 'src/cli/main.ts',
+    main: 'src/cli/entry.ts',
     index: 'src/index.ts',
     'snapshot-worker': 'src/etcd/snapshot/worker.ts',
     'age-worker': 'src/features/state/format/worker.ts',

@@ -15,15 +15,13 @@ export async function main(args: readonly string[]): Promise<number> {
     if (terminal.columns === 0) terminal.columns = 80
     if (terminal.rows === 0) terminal.rows = 24
   }
-  const [{ program }, { readCommandLine }, { setTypedCommand }, { keepHeapSmall }] = await Promise.all([
+  const [{ program }, { readCommandLine }, { setTypedCommand }] = await Promise.all([
     import('./program.ts'),
     import('./command-line.ts'),
     import('#base/suggest.ts'),
-    import('#base/small-heap.ts'),
   ])
   // `help member add` means `member add --help`.
   if (args[0] === 'help' && args.length > 2) return main([...args.slice(1), '--help'])
-  keepHeapSmall()
   let code: number = exitCode.done
   const root = program(ownVersion(), (answer) => (code = answer))
   const line = readCommandLine(root, args)
