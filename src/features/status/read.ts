@@ -15,7 +15,7 @@ import { holdsIn, withoutHeld } from '#observe/holds.ts'
 import { observeHosts, type ObserveContext } from '#observe/hosts.ts'
 import { withoutClients } from '#observe/log-without-clients.ts'
 import { logFileOf } from '#observe/member-log.ts'
-import { isHealthy, isLeaderless } from '#observe/members.ts'
+import { isHealthy, isLeaderless, mayBeMember } from '#observe/members.ts'
 import { readRejectedSources } from '#observe/network/rejected-sources.ts'
 import { withoutStartQuestions } from '#observe/network/start-questions.ts'
 import { observeWires } from '#observe/network/tls-endpoints.ts'
@@ -136,6 +136,8 @@ export async function readStatus(
     : recordedVoters(cluster, pki?.records.formed?.members, observed, storedMembers)
   // The advice for a lost quorum suggests `recover`, so give it only if no unfinished operation forbids that command.
   const mayRecover = mayAdviseRecover(unfinished, statesIn(cluster, observed))
+  // Any other node gets new certificates when it is added.
+  const memberNodes = cluster.nodes.filter((node) => mayBeMember(cluster, node, observed))
   // Only the warnings of these checks are needed: refusals appear in the drift, and former members follow below.
   const checkWarnings = [
     ...provider.check(observed),
@@ -144,7 +146,7 @@ export async function readStatus(
     ...(mayRecover ? lostQuorumProblems(cluster, observed, voters) : []),
   ]
     .filter(({ warning, error }) => warning === true && !(error instanceof FormerMemberWarning))
-    .concat(checkRevoked(cluster, pki), checkUnshared(cluster, observed))
+    .concat(checkRevoked({ ...cluster, nodes: memberNodes }, pki), checkUnshared(cluster, observed))
     .concat(namesDeletedData(drift) || isRestore(unfinished) ? [] : checkLostFiles(cluster, observed))
   const aboutFormerMembers = formerMembers.flatMap((member) =>
     formerMemberWarnings(cluster, member, formerMemberStates?.get(member), asked),
