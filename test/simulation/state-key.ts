@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 
 import { readCrl } from '#pki/revocation/read-crl.ts'
 import { certificatesIn } from './model/certificates.ts'
-import type { World } from './model/world.ts'
+import { pkiIndexPath, type World } from './model/world.ts'
 
 /**
  * Returns a text that is equal for states that differ only in times and in random values, such as IDs, tokens and the
@@ -23,8 +23,7 @@ export function stateKey({ machines, etcd, controller, user }: World): string {
     },
   }))
   // Of the revisions of pki/, only the last index counts.
-  const index = [...controller.keys()].filter((path) => /^pki\/\w+\/\d+\/cluster\.json$/.test(path))
-  const last = index.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true })).at(-1)
+  const last = pkiIndexPath(controller)
   const local = [...controller].flatMap(([path, { text }]) => {
     if (path === last) return outline('', text.replaceAll(/"(revision|crl)": \d+/g, ''))
     return /^pki\/\w+\/\d|\/snapshots/.test(path) ? [] : `${path} ${outline(path, text)}`

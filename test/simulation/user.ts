@@ -7,6 +7,7 @@ import {
   inventoryOf,
   machineAt,
   machineOf,
+  pkiIndexPath,
   spareAddresses,
   storesOn,
   type Machine,
@@ -181,6 +182,7 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
     (node) =>
       finishCommand(world) === `member remove ${node}` &&
       !inventoryNodes(world).includes(node) &&
+      isRecordedMember(world, node) &&
       !machineOf(world, node)?.data,
   )
   const isDead = (node: string): boolean =>
@@ -204,6 +206,13 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
   const isComplete = [...inventoryNodes(world), ...emptied].every((node) => !isDead(node) || gone.includes(node))
   const isDecided = source !== undefined || command.includes('--from backup.db') || !needsDecision(world)
   return { command, mustWork: isComplete && isDecided }
+}
+
+/** `recover` asks only about the members that `pki/` still records. */
+function isRecordedMember({ controller }: World, node: string): boolean {
+  const index = controller.get(pkiIndexPath(controller) ?? '')?.text ?? '{}'
+  const { formed } = JSON.parse(index) as { formed?: { members?: { name: string }[] } }
+  return formed?.members?.some(({ name }) => name === node) === true
 }
 
 /** During `member replace --with`, the member counts as being on its old host until the new one is set up. */

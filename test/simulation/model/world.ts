@@ -208,6 +208,12 @@ export function inventoryNodes(world: World): string[] {
   return inventoryOf(world).match(/\bnode\d(?=: \{)/g) ?? []
 }
 
+/** The index of the newest revision of `pki/`. */
+export function pkiIndexPath(controller: World['controller']): string | undefined {
+  const indexes = [...controller.keys()].filter((path) => /^pki\/\w+\/\d+\/cluster\.json$/.test(path))
+  return indexes.toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true })).at(-1)
+}
+
 export function inventoryOf({ controller }: World): string {
   return controller.get('inventory.ts')?.text ?? ''
 }
