@@ -1,3 +1,4 @@
+import { hasSoundQuorum, machineRunning, voters } from './model/etcd.ts'
 import { holdPath } from './model/service.ts'
 import type { World } from './model/world.ts'
 
@@ -18,6 +19,12 @@ export function knownHeldNodes(world: World): string[] {
     ...own,
     ...silent.filter((node) => 2 * copies.filter((text) => text.includes(`"${node}"`)).length > copies.length),
   ]
+}
+
+/** Whether the quorum rests on a held member that an interrupted `stop` has left running. Its hold must end before a repair. */
+export function needsHeldMember(world: World): boolean {
+  const held = voters(world).filter((each) => heldNodes(world).includes(each.name) && machineRunning(world, each))
+  return held.length > 0 && !hasSoundQuorum(world, held)
 }
 
 /** Only a command that names the member may end its hold, or one that ends the cluster. */

@@ -1,4 +1,5 @@
 import type { Answer } from './answer.ts'
+import { needsHeldMember } from './holds.ts'
 import { areAllLed, isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
 import { textOf } from './model/files.ts'
 import { blockedMachine, isBlocked } from './model/links.ts'
@@ -96,9 +97,13 @@ export function replaceableNode(world: World): string | undefined {
     !isRestoring(world) &&
     others.length === 0 &&
     votersWithData(world).length === voters(world).length - 1 &&
-    world.etcd.leader !== undefined
+    hasQuorumForRepair(world)
     ? node
     : undefined
+}
+
+function hasQuorumForRepair(world: World): boolean {
+  return world.etcd.leader !== undefined && !needsHeldMember(world)
 }
 
 /** Returns the command that cancels an unfinished restore, if the old cluster can still serve. */
@@ -128,7 +133,7 @@ function judge(world: World, command: string): Choice | undefined {
     if (isRestoring(world) && !inventoryNodes(world).includes(node)) return undefined
     // A repair needs quorum. A damaged member must go first, or the new one could copy its data.
     const isNext = repair === 'remove' || isDamaged(world, node) || !lost.some((other) => isDamaged(world, other))
-    const mustWork = lost.includes(node) && isNext && world.etcd.leader !== undefined
+    const mustWork = lost.includes(node) && isNext && hasQuorumForRepair(world)
     if (address === 'ADDRESS') {
       const spare = spareAddresses.findLast((each) => machineAt(world, each) && !inventoryOf(world).includes(each))
       return isDead && spare ? { command: command.replace(address, spare), mustWork } : undefined

@@ -14,7 +14,7 @@ import { isRestore } from '#preflight/typed-operation.ts'
 import type { StatusSection, StatusWarning } from '#session/status-section.ts'
 import { noColors } from '#ui/colors.ts'
 import { judgeHealth, countsForQuorum, type HealthVerdict } from './health.ts'
-import { isAboutHeld, verdictWithHold } from './holds.ts'
+import { isAboutHeld, verdictWithHold, votesDespiteHold } from './holds.ts'
 import { brokenLinks, isNameProblem, links, withoutFutileRestart } from './links.ts'
 import { loginWarnings } from './login.ts'
 import { memberReadings, type MemberReading } from './member-reading.ts'
@@ -63,7 +63,7 @@ export function statusOf(reading: StatusReading, sections: readonly StatusSectio
     ...(loginProblems.length === 0 ? unreadAlarms(reading, members) : []),
     ...parts.flatMap((part) => part.warnings ?? []),
   ].filter((warning) => !isAboutHeld(reading.observed, warning))
-  const { voters, quorum } = quorumStatus(judged, [...reportedLinks, ...downLinks], reading.recordedVoters)
+  const { voters, quorum } = quorumStatus(reading, judged, [...reportedLinks, ...downLinks])
   const zones = zonesStatus(reading, voters, members)
   // `reading.asked` is what one healthy member has answered about the whole cluster.
   const status = {
@@ -206,16 +206,16 @@ function roleOf({ status, entry, host }: MemberReading, term: bigint | undefined
  * learners, and the `recorded` members, which the databases or `pki/` list.
  */
 function quorumStatus(
+  { observed, recordedVoters: recorded = [] }: StatusReading,
   judged: readonly { member: MemberReading; verdict: HealthVerdict }[],
   downLinks: readonly Pick<BrokenLink, 'from' | 'to'>[],
-  recorded: readonly string[] = [],
 ): { voters: Voter[]; quorum: QuorumStatus } {
   const voting = judged.filter(({ member: { listKnown, entry, node, status, isNoMemberYet } }) =>
     listKnown ? entry?.isLearner === false : node !== undefined && !isNoMemberYet && status?.isLearner !== true,
   )
   const shown = voting.map(({ member, verdict }): Voter => ({
     name: member.name,
-    health: countsForQuorum(verdict) ? 'healthy' : 'unknown',
+    health: countsForQuorum(verdict) || votesDespiteHold(observed, member.name) ? 'healthy' : 'unknown',
     cutFrom: downLinks.filter(({ from }) => from === member.name).map(({ to }) => to),
   }))
   // Recorded voters that have no row in the status still count for the quorum.

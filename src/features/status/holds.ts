@@ -1,5 +1,6 @@
 import { suggest } from '#base/suggest.ts'
 import { hiddenHold, holdText } from '#observe/holds.ts'
+import { isHealthy } from '#observe/members.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
 import type { StatusWarning } from '#session/status-section.ts'
@@ -16,16 +17,23 @@ export function verdictWithHold(
   if (held === undefined || verdict.health === 'absent') return verdict
   const { hold, hostState } = held
   const start = startAdvice(cluster, observed, operation)
-  const release = start.names.includes(name)
+  const isNeeded = start.names.includes(name)
+  const release = isNeeded
     ? `the quorum needs it; to end the hold: ${start.line}`
     : `when that is done, end the hold: ${suggest`start --on ${name}`}`
   // An interrupted `stop` has held it, but not stopped it.
   if (hostState?.kind === 'reached' && hostState.process !== undefined) {
-    const next = [`stop it: ${suggest`stop --on ${name}`}`, release]
+    const next = isNeeded ? [release] : [`stop it: ${suggest`stop --on ${name}`}`, release]
     return { health: 'held', trouble: `${holdText(hold)}; but it still runs`, next }
   }
   const remark = hostState?.kind === 'reached' ? '' : '; its host does not answer'
   return { health: 'held', trouble: `${holdText(hold)}${remark}`, next: [release] }
+}
+
+/** Whether a held member still votes, which it does if its `stop` was interrupted. */
+export function votesDespiteHold(observed: ObservedState, name: string): boolean {
+  const hostState = hiddenHold(observed, name)?.hostState
+  return hostState?.kind === 'reached' && isHealthy(hostState)
 }
 
 /** Whether the warning is only about held members, whose own lines say all that is known. */

@@ -7,6 +7,7 @@ import type { Cluster, HostCluster, NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
 import { archivedDataOf } from '#observe/data/archived-data.ts'
 import { lacksData } from '#observe/data/member-data.ts'
+import { holdsIn } from '#observe/holds.ts'
 import { hasQuorum, isHealthy, remainingLearners } from '#observe/members.ts'
 import { reached, reachedHosts, type ReachedHost, type ObservedState } from '#observe/state.ts'
 import { possiblyRemovedMembers } from '../quorum/possibly-removed.ts'
@@ -97,9 +98,11 @@ function lostDataAdvice(
   // The file `adopting` exists while `adopt --convert` takes a member over from another tool. Only that command can
   // start such a member, and `startAdvice` knows it.
   const isConverting = waiting.some((host) => reached(observed, host)?.files.has(layoutOf(cluster).adopting))
-  const start = isConverting ? startAdvice(cluster, observed).line : suggest`${command} --on ${waiting.join(',')}`
+  const advice = startAdvice(cluster, observed)
+  const needsHeld = advice.names.some((host) => holdsIn(cluster, observed).has(host))
+  const start = isConverting || needsHeld ? advice.line : suggest`${command} --on ${waiting.join(',')}`
   return [
-    ...(waiting.length === 0 ? [] : [`start the other members first: ${start}`]),
+    ...(waiting.length === 0 && !needsHeld ? [] : [`start the other members first: ${start}`]),
     `if the data is really lost: ${lostDataRepairText(cluster, name, observed, { isObstacle })} (starting a known member on an empty directory would corrupt the cluster)`,
   ]
 }

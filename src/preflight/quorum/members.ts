@@ -1,10 +1,10 @@
 import { suggest } from '#base/suggest.ts'
 import type { RemovedMember } from '#desired/state.ts'
 import { refusalOn, type Problem } from '#engine/problem.ts'
-import { mayAdd, mayRemove, type QuorumVerdict } from '#etcd/quorum.ts'
+import { mayAdd, mayRemove, type QuorumVerdict, type Voter } from '#etcd/quorum.ts'
 import type { Cluster, NodeName } from '#inventory/model.ts'
 import { withoutNode } from '#inventory/without-node.ts'
-import { holdsIn } from '#observe/holds.ts'
+import { holdsIn, withoutHeld } from '#observe/holds.ts'
 import { mayBeLost } from '#observe/member-state.ts'
 import { isHealthy, memberList, voterName, voters } from '#observe/members.ts'
 import { linkedVoters } from '#observe/network/failed-links.ts'
@@ -17,7 +17,7 @@ import { refusalsOfStop } from './stop-checks.ts'
 
 /** Returns the reasons why a member cannot be added now, with advice to repair the members that may be dead. */
 export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const all = voters(withoutNode(cluster, name), observed)
+  const all = voters(withoutNode(cluster, name), withoutHeld(cluster, observed))
   const unhealthy = all.filter(({ health }) => health !== 'healthy').map((voter) => voter.name)
   const possiblyDead = unhealthy.filter((voter) => mayBeDead(cluster, voter, observed))
   return refusalOfVerdict(
@@ -46,7 +46,7 @@ export function checkQuorumToAdd(cluster: Cluster, name: NodeName, observed: Obs
 
 /** Returns the first reason why a member cannot be removed and added again now: both need a quorum of the others. */
 export function checkQuorumToReplace(cluster: Cluster, name: NodeName, observed: ObservedState): Problem[] {
-  const all = linkedVoters(cluster, observed)
+  const all = votersAtRemoval(cluster, name, observed)
   if (all.every((voter) => voter.name === name)) return onlyMemberRefusal(name, 'replaced')
   const held = [...holdsIn(cluster, observed).keys()].filter((other) => other !== name)
   return [
@@ -81,7 +81,7 @@ export function checkQuorumToRemove(
   const member = members.find((each) => each.id === id)
   if (member === undefined) return []
   const name = voterName(cluster, observed, member)
-  const all = linkedVoters(cluster, observed)
+  const all = votersAtRemoval(cluster, name, observed)
   const others = all.filter((voter) => voter.name !== name)
   if (others.length === 0) return lastVoterRefusal(name, members.length > 1)
   const possiblyDead = others.filter(
@@ -98,6 +98,11 @@ export function checkQuorumToRemove(
     ...possiblyDead.map((other) => `or remove the dead member first: ${suggest`member remove ${other.name}`}`),
   ])
   return [...quorumProblems, ...checkStopForRemoval(cluster, name, observed)]
+}
+
+/** The run leaves other held members out, so they count as failed even if an interrupted `stop` has left them running. */
+function votersAtRemoval(cluster: Cluster, name: NodeName, observed: ObservedState): Voter[] {
+  return linkedVoters(cluster, withoutHeld(cluster, observed, [name]))
 }
 
 /**

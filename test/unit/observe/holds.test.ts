@@ -5,6 +5,7 @@ import { findingsOf } from '#features/maintain/findings.ts'
 import { loadSections } from '#features/status/sections.ts'
 import { holdsIn, withoutHeld, type Hold } from '#observe/holds.ts'
 import { reached, type ObservedHost, type ObservedState } from '#observe/state.ts'
+import { checkQuorumToRemove, checkQuorumToReplace } from '#preflight/quorum/members.ts'
 import { guard } from '#preflight/quorum/restart.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
 import { copyHolds, withHold } from '#steps/holds.ts'
@@ -74,6 +75,25 @@ describe('the hold of a host that is switched off', () => {
     expect(holdsIn(three, observed).size).toBe(0)
     expect(copyHolds(three, observed).map((change) => change.host)).toEqual(['node1', 'node2'])
     expect(copyHolds(three, afterHold())).toEqual([])
+  })
+})
+
+describe('a held member that an interrupted stop has left running', () => {
+  const node3 = { ...member('node3'), added: reached(afterHold(), 'node3')?.added ?? member('node3').added }
+  const observed = withHosts(healthy, { node2: { ...stopped(three, 'node2'), formed }, node3 })
+
+  test('counts for the quorum that status reports', () => {
+    const status = statusOf({ ...reading(), observed: withoutHeld(three, observed) })
+    expect(status.quorum).toMatchObject({ healthy: 2, survives: 0 })
+  })
+
+  test('counts as failed for the removal of another member, before anything changes', () => {
+    const problems = [
+      ...checkQuorumToReplace(three, 'node2', observed),
+      ...checkQuorumToRemove(three, { id: 'b2', name: 'node2' }, observed),
+    ]
+    const answered = 'the others must have 2 healthy, 1 are (not healthy: node3)'
+    expect(problems.map(({ error }) => error.answered)).toEqual([answered, answered])
   })
 })
 
