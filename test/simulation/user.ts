@@ -182,18 +182,18 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
     if (advised.includes('--from FILE')) return judgeRestore(world, advised.replace('FILE', 'backup.db'))
     if (advised.includes('--from node')) return undefined
   }
-  // An unfinished removal has taken these out of the inventory, and they have no data to come back with.
-  const emptied = world.user.removedNodes.filter(
+  // An unfinished removal has taken these out of the inventory.
+  const leaving = world.user.removedNodes.filter(
     (node) =>
       finishCommand(world) === `member remove ${node}` &&
       !inventoryNodes(world).includes(node) &&
-      isRecordedMember(world, node) &&
-      !machineOf(world, node)?.data,
+      isRecordedMember(world, node),
   )
+  const emptied = leaving.filter((node) => !machineOf(world, node)?.data)
   const isDead = (node: string): boolean =>
     machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node) || emptied.includes(node)
   // `recover` asks whether the dead hosts cannot start again. Without a terminal, `--gone` is the answer.
-  const known = [...inventoryNodes(world), ...emptied, ...world.etcd.members.map(({ name }) => name)]
+  const known = [...inventoryNodes(world), ...leaving, ...world.etcd.members.map(({ name }) => name)]
   const dead = [...new Set(known.filter(isDead))].toSorted()
   const isRerun = advised === finishCommand(world) && !needsDecision(world)
   const isUnanswered = goneIn(advised).length === 0 && dead.length > 0 && !isRerun
@@ -208,7 +208,7 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
   const [, source] = /--from (node\d)/.exec(command) ?? []
   if (source !== undefined && revisionOn(machineOf(world, source)) < Math.max(...world.machines.map(revisionOn)))
     return undefined
-  const isComplete = [...inventoryNodes(world), ...emptied].every((node) => !isDead(node) || gone.includes(node))
+  const isComplete = [...inventoryNodes(world), ...leaving].every((node) => !isDead(node) || gone.includes(node))
   const isDecided = source !== undefined || command.includes('--from backup.db') || !needsDecision(world)
   return { command, mustWork: isComplete && isDecided }
 }
