@@ -11,9 +11,14 @@ import { reachedHosts, type ReachedHost, type ObservedState } from '#observe/sta
 
 /**
  * Facts about hosts and running members that `plan` and `status` report although `up` would change nothing. `after`:
- * the predicted state after the planned changes.
+ * the predicted state after the planned changes, which restart the members in `restarted`.
  */
-export function memberRemarks(cluster: Cluster, observed: ObservedState, after = observed): Problem[] {
+export function memberRemarks(
+  cluster: Cluster,
+  observed: ObservedState,
+  after = observed,
+  restarted: readonly NodeName[] = [],
+): Problem[] {
   const hosts = reachedHosts(after)
   const newer = newerFiles(cluster, observed)
   const proxied = hosts.filter(([, hostState]) => dialsThroughProxy(cluster, hostState)).map(([host]) => host)
@@ -35,7 +40,7 @@ export function memberRemarks(cluster: Cluster, observed: ObservedState, after =
       `the unit of this etcd-deploy removes the proxy: ${suggest`up`}, then ${suggest`restart --on ${proxied.join(',')}`}`,
     ),
     ...remark(
-      previous.map(([host]) => host),
+      previous.map(([host]) => host).filter((host) => !restarted.includes(host)),
       { code: 'restart-pending', message: 'the member runs with the previous unit until its next restart' },
       `no action is needed; to restart now: ${suggest`restart`}`,
     ),

@@ -31,8 +31,6 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     if (operations !== undefined) refuse(session, membershipProblems(cluster, beforeUp))
     const provider = operations ? await openProvider(session, { ...asUp, formation: operations.formation }) : reader
     const waves = await wavesOf(session, provider, playbook.stages, beforeUp)
-    const after = waves.flat().reduce((state, change) => change.predict(state), beforeUp)
-    refuse(session, memberRemarks(cluster, observed, after))
     refuse(session, await checkBackupSpace(session))
     await announceZones(session, cluster.nodes)
 
@@ -48,6 +46,9 @@ export function plan(options: ChangeOptions & { detailedExitcode?: true }): Prom
     const ofUp: Wave<unknown>[] = [...waves]
     const facts = { observed, predicted: beforeUp, reissued: provider.dueClients(beforeUp) }
     for (const followUp of followUps) ofUp.push(...((await followUp.plan?.(session, options, facts)) ?? []))
+    const after = waves.flat().reduce((state, change) => change.predict(state), beforeUp)
+    const restarted = ofUp.flat().flatMap(({ takesDown }) => takesDown ?? [])
+    refuse(session, memberRemarks(cluster, observed, after, restarted))
 
     const up = { line: suggest`up ${options.on !== undefined && ['--on', options.on]}`, notes: [], waves: ofUp }
     const hasWorkForUp = ofUp.length > 0 || (operations === undefined && inPki.length > 0)

@@ -34,6 +34,13 @@ test.each<[string, Record<string, string>, string[]]>([
   expect(remarks(environment)).toMatchObject(codes.map((code) => ({ warning: true, error: { code, host: 'node2' } })))
 })
 
+test('says nothing of a pending restart if the plan has that restart', () => {
+  const process = { executable: '', upS: 9, environment: { DEPLOYED_UNIT: 'a', UNIT_CHECKSUM: 'b' } }
+  const on = (name: string) => host(of, name, { files: new Map([file(at.unit, 'unit\n')]), process })
+  const observed = { hosts: new Map(['node1', 'node2'].map((name) => [name, on(name)])) }
+  expect(memberRemarks(of, observed, observed, ['node1'])).toMatchObject([{ error: { host: 'node2' } }])
+})
+
 test('reports files of a newer etcd-deploy with both versions', () => {
   const versions = worded(/9\.1\.0 \(revision 999\).* \d+\.\d+\.\d+\S* \(revision \d+\)$/)
   expect(remarks({}, '# Written by etcd-deploy 9.1.0, revision 999.\n')).toMatchObject([
