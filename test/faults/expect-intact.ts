@@ -8,6 +8,7 @@ import { archivedData, type FaultCluster } from './fault-cluster.ts'
 
 const locks = '/run/etcd-deploy'
 const tokenKey = '/etc/etcd/tls/token.key -rw------- etcd:etcd'
+const maintainRecord = '/var/lib/etcd-deploy/etcd/maintain.json -rw------- root:root'
 const revocationRecord = /^\+ \S+\/revocations\.json -rw------- root:root$/
 
 interface Hash {
@@ -38,6 +39,7 @@ export async function expectIntact(
       (line) =>
         !(line.startsWith('+ ') && archivedData.test(line.slice(2))) &&
         !(cluster.site.inventory.auth !== undefined && line === `+ ${tokenKey}`) &&
+        !(cluster.site.inventory.tls?.signer !== undefined && line === `+ ${maintainRecord}`) &&
         !revocationRecord.test(line) &&
         !(isWithoutLocks && line.startsWith(`- ${locks}`)),
     )
