@@ -183,12 +183,8 @@ function judgeRestore(world: World, advised: string): Choice | undefined {
     if (advised.includes('--from node')) return undefined
   }
   // An unfinished removal has taken these out of the inventory.
-  const leaving = world.user.removedNodes.filter(
-    (node) =>
-      finishCommand(world) === `member remove ${node}` &&
-      !inventoryNodes(world).includes(node) &&
-      isRecordedMember(world, node),
-  )
+  const removing = /^member remove (\S+)$/.exec(finishCommand(world) ?? '')?.slice(1) ?? []
+  const leaving = removing.filter((node) => !inventoryNodes(world).includes(node) && isRecordedMember(world, node))
   const emptied = leaving.filter((node) => !machineOf(world, node)?.data)
   const isDead = (node: string): boolean =>
     machineOf(world, node)?.isDead === true || isReplacedHostDead(world, node) || emptied.includes(node)
