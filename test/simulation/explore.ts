@@ -99,7 +99,13 @@ export class Exploration {
         continue
       }
       const { answer, world: after } = await this.#perform(world, step, trace)
-      if (answer.exitCode === 1 && areAllLed(world) && isChanged(world, after))
+      // A dead host must not keep the others stopped, or let their certificates expire. These commands then report it.
+      const hasLeftOutDead =
+        world.machines.some(({ isDead }) => isDead) &&
+        /^(start: could not reach|rotate-certs: not rotated, as they could not be reached)/.test(
+          `${step}: ${answer.message}`,
+        )
+      if (answer.exitCode === 1 && areAllLed(world) && isChanged(world, after) && !hasLeftOutDead)
         this.#report('Safe', `${step} fails after a change: ${answer.message}`, trace)
       if (!isChanged(world, after)) return { world: first, trace: before }
       // The end differs from that of the scenario's own commands.
