@@ -1,5 +1,6 @@
 import { expect } from 'vitest'
 
+import type { ClusterStatus } from '#features/status/model.ts'
 import { difference, lockIsFree, listTemporaryFiles } from '../integration/kill/leftovers.ts'
 import { summaryOf, eventText } from '../integration/support/run-events.ts'
 import { openSiteStore } from '../integration/support/store.ts'
@@ -22,13 +23,16 @@ interface Hash {
 export async function expectIntact(
   cluster: FaultCluster,
   at: string,
-  { hasBooted }: { hasBooted: boolean },
+  { hasBooted, attention }: { hasBooted: boolean; attention: string | undefined },
 ): Promise<void> {
   const up = await cluster.site.run('up')
   expect(up.code, `${at}\n${eventText(up)}`).toBe(0)
   expect(summaryOf(up), `${at}\n${eventText(up)}`).toMatchObject({ changed: [], restarted: [] })
   const status = await cluster.site.run('status')
-  expect(status.code, `${at}\n${status.stdout}`).toBe(0)
+  expect(status.code, `${at}\n${status.stdout}`).toBe(attention === undefined ? 0 : 4)
+  const { warnings } = JSON.parse(status.stdout) as ClusterStatus
+  const serious = warnings.flatMap(({ severity, message }) => (severity === 'note' ? [] : message))
+  expect(serious, at).toEqual(attention === undefined ? [] : [attention])
   expect(await hostOutput('node1', 'etcdctl alarm list'), at).toBe('')
   const hashes = JSON.parse(await hostOutput('node1', 'etcdctl endpoint hashkv --cluster -w json')) as Hash[]
   expect(new Set(hashes.map(({ HashKV: { hash } }) => hash)).size, `${at}: ${JSON.stringify(hashes)}`).toBe(1)

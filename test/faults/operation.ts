@@ -25,6 +25,8 @@ export interface Operation {
   once?: true
   /** Exit code 4 is a success too: the verdict depends on the test machine. */
   mayDiffer?: true
+  /** The message of the one warning for which `status` must exit with 4 afterwards. */
+  leavesAttention?: string
   /** For a command that prints no events: returns the host on which it works now. That moment counts as its only event. */
   busyHost?: () => Promise<NodeName | undefined>
   /** Changes a healthy cluster so that the command has everything to do. */

@@ -96,7 +96,7 @@ async function runUnderLoad(tried: Tried): Promise<void> {
   await begun.end?.(runs.length, { hasBooted })
   const report = await load.stop()
   if (report !== undefined) await expectServed(report, elections, needless)
-  await expectIntact(cluster, trialName(trial), { hasBooted })
+  await expectIntact(cluster, trialName(trial), { hasBooted, attention: operation.leavesAttention })
 }
 
 /** While the operation has its record, every second run uses the other arguments that finish it. */

@@ -26,6 +26,8 @@ export const adoptOperations: readonly Operation[] = [
   {
     command: 'adopt',
     variant: 'take back without pki/',
+    // The next step of the manual, a new CA, would lock out the clients of the trial.
+    leavesAttention: 'pki/ lacks the key of the CA, so members get no new certificates',
     clients: 'served',
     long: true,
     leavesOther: true,
