@@ -5,6 +5,7 @@ import { areAllHealthy } from '#observe/all-healthy.ts'
 import { isHealthy } from '#observe/members.ts'
 import { withPeerPorts } from '#observe/network/read-peer-ports.ts'
 import { reached, type ObservedState } from '#observe/state.ts'
+import { checkRestartBesideHeld } from '#preflight/holds.ts'
 import { checkLinksAhead } from '#preflight/quorum/links-ahead.ts'
 import { guard, plannedStop, type Stop } from '#preflight/quorum/restart.ts'
 import { stopChecks, type StopCheck } from '#preflight/quorum/stop-checks.ts'
@@ -79,7 +80,7 @@ export async function confirmStops(
 
 /**
  * Calls `confirmQuorumImpact` before a restart of all members. If a member is not healthy, the run may repair it first,
- * so only the network links between the members are checked now.
+ * so only holds and the network links between the members are checked now.
  */
 export async function confirmRestarts(
   session: Asking,
@@ -87,6 +88,8 @@ export async function confirmRestarts(
   why: string,
   observed: ObservedState,
 ): Promise<void> {
+  const [held] = checkRestartBesideHeld(session.cluster, observed)
+  if (held !== undefined) throw held.error
   const names = session.cluster.nodes.map(({ name }) => name)
   if (areAllHealthy(session.cluster, observed)) await confirmQuorumImpact(session, options, { names, why }, observed)
   else await refuseLinksAhead(session, { names, why }, observed)

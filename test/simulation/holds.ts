@@ -1,3 +1,4 @@
+import { quorumOf } from '#etcd/quorum.ts'
 import { hasSoundQuorum, machineRunning, voters } from './model/etcd.ts'
 import { holdPath } from './model/service.ts'
 import type { World } from './model/world.ts'
@@ -25,6 +26,13 @@ export function knownHeldNodes(world: World): string[] {
 export function needsHeldMember(world: World): boolean {
   const held = voters(world).filter((each) => heldNodes(world).includes(each.name) && machineRunning(world, each))
   return held.length > 0 && !hasSoundQuorum(world, held)
+}
+
+/** Whether so many members are held that no other one can restart. */
+export function holdsForbidRestart(world: World): boolean {
+  const all = voters(world)
+  const held = all.filter(({ name }) => heldNodes(world).includes(name))
+  return held.length > 0 && all.length - held.length <= quorumOf(all.length)
 }
 
 /** Only a command that names the member may end its hold, or one that ends the cluster. */

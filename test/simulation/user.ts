@@ -1,5 +1,5 @@
 import type { Answer } from './answer.ts'
-import { needsHeldMember } from './holds.ts'
+import { holdsForbidRestart, needsHeldMember } from './holds.ts'
 import { areAllLed, isMajorityLost, machineRunning, voters, votersWithData } from './model/etcd.ts'
 import { textOf } from './model/files.ts'
 import { blockedMachine, isBlocked } from './model/links.ts'
@@ -158,6 +158,7 @@ function judge(world: World, command: string): Choice | undefined {
   if (/^(unplug|set-version)/.test(command)) return { command, mustWork: true }
   // `status` cannot know that unreachable hosts are dead.
   if (isMajorityLost(world)) return { command, mustWork: false }
+  if (command.startsWith('rotate-certs --ca') && holdsForbidRestart(world)) return { command, mustWork: false }
   // A defragmentation needs a voter to spare, and a fourth voter three others. So stopped members must start first.
   const allRun = voters(world).every((each) => machineRunning(world, each))
   if (command === 'space --reclaim') return { command, mustWork: allRun }

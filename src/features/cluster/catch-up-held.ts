@@ -107,10 +107,11 @@ async function clusterOfOthers(session: Session, { names, observed, change }: Re
   // An unfinished operation has applied a part of the file, which the record lacks.
   if (change.operation !== undefined) return session.cluster
   const { cluster: applied } = await appliedCluster(session.cluster, await session.state.openPki())
-  // No process shows which settings the others have.
-  if (reachedHosts(observed).every(([, { process }]) => process === undefined)) return applied
+  // Only a process shows which settings the others have, and a member that has lost its data would fail the checks.
+  const running = new Set(reachedHosts(observed).flatMap(([name, { process }]) => (process === undefined ? [] : name)))
+  if (running.size === 0) return applied
   const [ofApplied, ofFile] = await Promise.allSettled(
-    [applied, session.cluster].map((cluster) => driftOfOthers({ ...session, cluster, on: undefined }, observed)),
+    [applied, session.cluster].map((cluster) => driftOfOthers({ ...session, cluster, on: running }, observed)),
   )
   const [appliedDrift, fileDrift] = [ofApplied, ofFile].map((each) =>
     each?.status === 'fulfilled' ? each.value : Infinity,

@@ -5,6 +5,7 @@ import { findingsOf } from '#features/maintain/findings.ts'
 import { loadSections } from '#features/status/sections.ts'
 import { holdsIn, withoutHeld, type Hold } from '#observe/holds.ts'
 import { reached, type ObservedHost, type ObservedState } from '#observe/state.ts'
+import { checkRestartBesideHeld } from '#preflight/holds.ts'
 import { checkQuorumToRemove, checkQuorumToReplace } from '#preflight/quorum/members.ts'
 import { guard } from '#preflight/quorum/restart.ts'
 import { startAdvice } from '#preflight/start-advice.ts'
@@ -76,6 +77,13 @@ describe('the hold of a host that is switched off', () => {
     expect(copyHolds(three, observed).map((change) => change.host)).toEqual(['node1', 'node2'])
     expect(copyHolds(three, afterHold())).toEqual([])
   })
+})
+
+test('with one of three held, restarts are refused ahead, and the end of the hold is named', () => {
+  expect(checkRestartBesideHeld(three, healthy)).toEqual([])
+  expect(checkRestartBesideHeld(three, afterHold())).toMatchObject([
+    { error: { code: 'member-held', next: [expect.stringMatching(/start --on node3$/)] } },
+  ])
 })
 
 describe('a held member that an interrupted stop has left running', () => {

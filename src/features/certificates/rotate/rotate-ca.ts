@@ -17,6 +17,7 @@ import type { NextCa } from '#pki/next-ca.ts'
 import { isUsersClient } from '#pki/own-client.ts'
 import { differsFromSigner } from '#pki/signer/differs.ts'
 import type { PkiStore } from '#pki/store.ts'
+import { checkRestartBesideHeld } from '#preflight/holds.ts'
 import { confirmRestarts, confirmUnavoidableDowntime } from '#session/confirm.ts'
 import { confirmedIf, type RecordVerdict } from '#session/operation/host-records.ts'
 import { beginOperation } from '#session/operation/record.ts'
@@ -168,6 +169,8 @@ async function checkRotation(
   { observed, resumedRecord }: Pick<BeforeRun, 'observed' | 'resumedRecord'>,
 ): Promise<Problem[]> {
   const { cluster } = session
+  // After an expiry, the members restart together, which needs no quorum.
+  if (expiry === undefined) refuse(session, checkRestartBesideHeld(cluster, observed))
   // Only a new rotation checks the clocks here. When it is resumed or aborted, they matter only for new certificates.
   if (resumedRecord === undefined && !aborting) refuseWrongClock(observed, cluster.tls.leafDays)
   if (!aborting) refuseUnfitImportedCa(session, store, observed, options)
