@@ -40,6 +40,7 @@ test('nothing but start --on starts a held member', long, async () => {
   expectOutcome(await site.run('start'), 0, [{ code: 'member-held' }])
   expectOutcome(await site.run(['restart', '--on', 'node3']), 3, [{ code: 'member-held' }])
   expectOutcome(await site.run(['stop', '--on', 'node2', '--hold', 'too']), 3, [{ code: 'quorum-at-risk' }])
+  expectOutcome(await site.run(['rotate-certs', '--ca']), 3, [{ code: 'member-held' }])
   expect([await stateOf('app'), await stateOf('etcd')]).toEqual(['active', 'inactive'])
   expect((await statusOf(site, 4)).warnings.filter(({ severity }) => severity !== 'note')).toEqual([])
   expect(await textOf(site, 4, 'status', '--deep')).toMatch(/node3: held by \S+ since \S+: new disk/)
@@ -81,6 +82,17 @@ test('it gets a revocation also if the others are stopped, and its bound units a
   )
   expect([held, await stateOf('app-bound')]).toEqual([first, 'active'])
   await hostOutput('node3', 'systemctl disable -q --now app-bound')
+})
+
+test('it gets what it has missed also if another member has lost its data', long, async () => {
+  await expectDone(site.run(hold))
+  const oldCertificate = await peerCertificate()
+  await expectDone(site.run(['rotate-certs', '--yes']))
+  await hostOutput('node2', 'systemctl stop etcd && rm -r /var/lib/etcd/member')
+  await expectDone(site.run(['start', '--on', 'node3']))
+  expect(await peerCertificate()).not.toBe(oldCertificate)
+  await expectDone(site.run(['member replace', 'node2', '--yes']))
+  await statusOf(site, 0)
 })
 
 test('a hold blocks no repair, and does not outlast its member', long, async () => {
