@@ -34,6 +34,8 @@ export const stateOperations: readonly Operation[] = [
           site.inventory = inventory
           site.edit({})
           await Promise.all(hosts.map((host) => hostOutput(host, 'rm -r /var/lib/etcd-deploy/etcd.shared')))
+          // The settings of the backups still name the state.
+          await expectDone(site.run('up'))
         },
       }
     },
