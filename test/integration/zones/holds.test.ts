@@ -71,7 +71,7 @@ test('work goes on while its host is off, and it gets what it has missed', long,
 test('it gets a revocation also if the others are stopped, and its bound units after a boot', long, async () => {
   await hostOutput('node3', installScript(['app-bound']))
   await expectDone(site.run(hold))
-  await textOf(site, 0, 'certs', 'issue', 'guest')
+  await textOf(site, 0, 'certs', 'issue', 'guest', '--out', `${site.folder}/guest`)
   await textOf(site, 0, 'certs', 'revoke', 'guest', '--yes')
   await killHost('node3')
   await bootHost('node3')
