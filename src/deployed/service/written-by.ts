@@ -10,7 +10,7 @@ export interface WriterVersion {
  * Add 1 for each change of the files on hosts. Then an older etcd-deploy asks before it replaces the files of a newer
  * one. Files of revision 1 do not contain their revision.
  */
-const revision = 18
+const revision = 19
 
 /** The etcd-deploy that runs now. */
 export const thisWriter: WriterVersion = { version: ownVersion(), revision }

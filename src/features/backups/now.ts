@@ -119,10 +119,9 @@ export async function saveOn(
     const lines = withoutStalls(stdout)
     if (code === 0) {
       // The output of `copyWith` may have pushed this line out of the end of the journal.
-      emit({
-        type: 'note',
-        message: `${name}: ${lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? 'saved a backup'}`,
-      })
+      const saved = lines.split('\n').findLast((line) => line.startsWith('saved ')) ?? 'saved a backup'
+      const copied = /^copied with copyWith$/m.test(lines) ? '; copyWith has copied it' : ''
+      emit({ type: 'note', message: `${name}: ${saved}${copied}` })
       for (const line of lines.split('\n'))
         if (noteworthyLine.test(line)) emit({ type: 'warning', host: name, message: line })
       return

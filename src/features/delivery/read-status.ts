@@ -19,9 +19,11 @@ export async function deliveriesStatus(context: MachineContext): Promise<Unjudge
     const plan = store && compareDeliveries([reading], store)
     // A machine that was read is in `unread` only if the client is not installed there.
     const waiting = reading.observed instanceof DeployError ? undefined : plan?.unread[0]
+    const obstacle = plan?.refused[0] ?? waiting
     return {
       ...certificateOf(reading, new Date()),
-      differs: (plan?.refused[0] ?? waiting)?.message ?? plan?.changes[0]?.why ?? null,
+      differs: obstacle?.message ?? plan?.changes[0]?.why ?? null,
+      ...(obstacle && { next: obstacle.next }),
     }
   })
 }

@@ -24,6 +24,8 @@ export interface DeliveryStatus {
   due: boolean
   /** How the files differ from those in `pki/`, or that `reloadWith` has not succeeded. */
   differs: string | null
+  /** What to do, if `up` alone cannot end the difference. */
+  next?: readonly string[]
 }
 
 /** Has both `due` and `dueByLifetime`, because the machines are read before it is known which expiry rule applies. */
@@ -67,14 +69,15 @@ export const deliveriesSection: StatusSection<Json, UnjudgedDelivery[] | undefin
 }
 
 function deliveryLines({ deliveries = [], operation }: Json & { operation: object | null }, colors: Colors): string[] {
-  return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs }) => {
+  return deliveries.flatMap(({ client, host, notSeen, notAfter, daysLeft, due, differs, next }) => {
     const subject = `the client certificate of ${client}`
     if (notSeen !== null) return [markedLine('!', host, `${subject} cannot be checked: ${notSeen}`, colors)]
     const when = expiryText(daysLeft ?? 0, notAfter ?? '')
     // Suggest a limit that includes this certificate.
     const expiry = `${subject} ${when}: ${suggest`rotate-certs --if-expiring ${Math.max(30, (daysLeft ?? 0) + 1)}d`}`
     // Do not suggest `up` while an operation is unfinished.
-    const deliver = operation === null ? [`    to deliver it: ${suggest`up`}`] : []
+    const advice = operation === null ? (next ?? [`to deliver it: ${suggest`up`}`]) : []
+    const deliver = advice.map((line) => `    ${line}`)
     return [
       ...(due ? [markedLine('!', host, expiry, colors)] : []),
       ...(differs === null ? [] : [markedLine('±', host, `${subject}: ${differs}`, colors), ...deliver]),

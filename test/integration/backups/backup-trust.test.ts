@@ -119,7 +119,7 @@ describe('backups never look better than they are', { timeout: 200_000 }, () => 
     expect(problemText(unmounted)).toContain('/mnt/nfs is in /etc/fstab, but not mounted')
     expect(await backupStatus(site)).toMatchObject({ code: 4, warnings: expect.stringContaining('could not copy') })
     await hostOutput('node2', 'mount /mnt/nfs; cp /root/fstab /etc')
-    await expectSaved('node2')
+    expect((await site.run('backup now --on node2')).stdout).toContain('copyWith has copied it')
     expect(await hostOutput('node2', 'ls /mnt/nfs | wc -l; umount /mnt/nfs')).toBe('2\n')
     expect((await backupStatus(site)).code).toBe(0)
     site.edit({ backup })

@@ -31,7 +31,8 @@ describe('etcd is set up before its client', () => {
     for (const command of ['plan', 'up']) expect(await waitingIn(command)).toEqual(['the user postgres does not exist'])
     const { entries } = JSON.parse((await site.run('history')).stdout) as HistoryJson
     expect(entries).toMatchObject([{ command: 'up', result: 'done' }])
-    expect(await site.run('status')).toMatchObject({ code: 4, stdout: expect.stringContaining('user postgres') })
+    const advised = expect.stringMatching(/user postgres[^]*install the client there/)
+    expect(await site.run('status')).toMatchObject({ code: 4, stdout: advised })
   })
 
   test('the files do not wait for its unit', async () => {

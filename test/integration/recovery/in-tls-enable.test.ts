@@ -24,6 +24,7 @@ test('a cluster that is recovered in the pause of tls enable keeps http', { time
 
   const recovery = await runWith(site, firstPassword, ['recover', '--yes'])
   expect(eventText(recovery)).toContain('tls enable is still unfinished')
+  expect(eventText(recovery)).toMatch(/reached only node2, node3[^]*writes that node2, node3 acknowledged/)
   expect(await hostOutput('node2', 'etcdctl get kept --print-value-only')).toBe('yes\n')
   // Only a member that has accepted the connection asks for a login.
   expect((await overHttp()).stderr).toContain('user name is empty')

@@ -39,6 +39,7 @@ const revisions = [
   'cf5d530919f7d760',
   '9d068d76c2bb1a3d',
   '068fe56c0fae3e57',
+  '21cb532cad985a83',
 ]
 
 test('each change of the files on hosts has its own revision', () => {

@@ -13,6 +13,7 @@ copy_all() { # directory of one cluster
     record "$copying" "copied=$(utc now)"
     copying=''
   done
+  [ -z "$uncopied" ] || echo 'copied with copyWith'
 }
 
 copy_files() { # name of a backup

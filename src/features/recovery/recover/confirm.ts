@@ -20,7 +20,7 @@ import { checkRestore } from '../restore/obstacles.ts'
 import { warnOfReplaced } from '../restore/old-cluster.ts'
 import { printConsequences, type Consequences } from '../restore/question.ts'
 import { restorationOf, type Restoration } from '../restore/recorded.ts'
-import type { Situation } from '../restore/situation.ts'
+import { membersWithoutData, type Situation } from '../restore/situation.ts'
 import { announceUsers } from '../users/announce.ts'
 import { isPresentData, noChoice, recoverySourceText, surelyNewest } from './choose.ts'
 import { expectedData, expectedDataLocation } from './expected-data.ts'
@@ -119,7 +119,7 @@ function undecidedSourceText(sources: readonly SourceCandidate[], side: SourceSe
 }
 
 function lossText(
-  { gone, survivors }: Situation,
+  situation: Situation,
   olderSource: SourceCandidate | undefined,
   { side, from }: SourceSearch,
 ): string {
@@ -129,7 +129,8 @@ function lossText(
     return `all writes after ${olderSource.revision === undefined ? 'those of the source' : `revision ${olderSource.revision}`}${time === undefined ? '' : ` (${time})`} will be lost`
   }
   // With `--from`, the other survivors are not compared, and may be newer.
-  const unused = [...namesOf(gone), ...survivors.filter((name) => from !== undefined && name !== from)]
+  const unread = situation.survivors.filter((name) => from !== undefined && name !== from)
+  const unused = [...membersWithoutData(situation), ...unread]
   return `the last writes will be lost if they have reached only ${unused.join(', ') || 'members without data'}`
 }
 

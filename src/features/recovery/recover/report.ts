@@ -1,7 +1,6 @@
 import type { LocatedRecord } from '#engine/located-record.ts'
 import type { ObservedState } from '#observe/state.ts'
 import { onThisController } from '../on-hosts/keep-copy.ts'
-import { namesOf } from '../restore/members.ts'
 import { restorationOf } from '../restore/recorded.ts'
 import {
   finishOnController,
@@ -12,7 +11,7 @@ import {
   restartClientsTask,
 } from '../restore/report.ts'
 import { revisionsText } from '../restore/revision.ts'
-import type { Situation } from '../restore/situation.ts'
+import { membersWithoutData, type Situation } from '../restore/situation.ts'
 
 export async function reportRecovery(
   situation: Situation,
@@ -30,7 +29,7 @@ export async function reportRecovery(
   })
   emit({
     type: 'warning',
-    message: `the last writes that ${namesOf(recorded.gone).join(', ') || 'the old cluster'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
+    message: `the last writes that ${membersWithoutData(situation).join(', ') || 'the old cluster'} acknowledged may be missing${isRaised(revision, observed) ? '' : `, and watchers do not notice it, as etcd ${cluster.version} cannot raise the revision`}`,
     next: [restartClientsTask(situation.gone)],
     task: restartClientsTask(situation.gone),
   })

@@ -8,7 +8,7 @@ import type { ObservedState } from '#observe/state.ts'
 import type { RecordedMember } from '#pki/state.ts'
 import type { PkiStore } from '#pki/store.ts'
 import type { Session } from '#session/session.ts'
-import { countMembers, isAmong, missingMembers, oldMembers } from './members.ts'
+import { countMembers, isAmong, missingMembers, namesOf, oldMembers } from './members.ts'
 import type { Observation } from './observe.ts'
 import { presentClusterId } from './older-pki.ts'
 import { duringTlsEnable } from './paused-tls.ts'
@@ -111,6 +111,12 @@ export function situationOf(
     stage: state?.stage,
     hasEnded,
   }
+}
+
+/** The members whose hosts are dead, and those whose hosts answer but have no database. */
+export function membersWithoutData({ session, gone, survivors }: Situation): string[] {
+  const empty = namesOf(session.cluster.nodes).filter((name) => !survivors.includes(name))
+  return [...new Set([...namesOf(gone), ...empty])]
 }
 
 /**
