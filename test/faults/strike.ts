@@ -52,7 +52,9 @@ export async function runToBlackout(
   while (!hasEnded() && !isStopped(controller.pid)) await sleep(5)
   if (hasEnded()) return running
   await sleep(random() ** 2 * 1000)
-  await blackout(hosts, () => (controller.kill('SIGKILL'), running))
+  const endRun = (): Promise<Run> => (controller.kill('SIGKILL'), running)
+  // After a failure, the frozen process would keep the controller's disk from all later trials.
+  await blackout(hosts, endRun).finally(endRun)
   return running
 }
 

@@ -24,6 +24,8 @@ export async function healPorts(name: HostName): Promise<void> {
 /** Freezes the host: it keeps its connections, but does not answer. */
 export async function pauseHost(name: HostName): Promise<void> {
   endShells(name)
+  // With cgroup v1, runc gives up while a process waits for its disk.
+  for (let tries = 0; tries < 20; tries++) if ((await docker(['pause', labHost(name).container])).code === 0) return
   await mustDocker('pause', name)
 }
 
