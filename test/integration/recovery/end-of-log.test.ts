@@ -7,7 +7,7 @@ import { labRelease, newestRelease, usualRelease } from '../../lab/releases/vers
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
 import { eventText, expectDone, notesOf } from '../support/run-events.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
-import { database, deployClusterOn, long, loseHosts, put, readKeysOn, recover, three } from './lost-quorum.ts'
+import { database, deployClusterOn, long, loseHosts, lost, put, readKeysOn, recover, three } from './lost-quorum.ts'
 
 const others: NodeName[] = ['node2', 'node3', 'node4']
 const crash = 'systemctl kill -s KILL etcd; systemctl stop etcd'
@@ -65,6 +65,24 @@ if (!isReleaseRun)
     await expectDone(site.run(['recover', '--abort', '--yes']))
     await expectDone(site.run('up'))
     expect(await readKeysOn('node1')).toEqual(['early', 'late'])
+  })
+
+if (!isReleaseRun)
+  test("an unanswered lease raises no doubt about a leader's writes that a backup has too", long, async () => {
+    const site = await deployClusterOn(three, { settings: { 'election-timeout': '5000ms' } })
+    await put('node1', 'early')
+    await makeLeader('node1')
+    // The job saves from another member.
+    await expectDone(site.run(['backup now', '--on', 'node1']))
+    await Promise.all(lost.map((host) => hostOutput(host, crash)))
+    await hostOutput('node1', `${ownEtcdctl} --command-timeout 2s lease grant 600 || :`)
+    await loseHosts(lost)
+    await untilLeaderless('node1')
+
+    const recovered = await site.run(recover)
+    expect(recovered.code, eventText(recovered)).toBe(0)
+    expect(notesOf(recovered)).toMatch(/^source: node1: revision 2\b.*\nnot used: backup .*: revision 2\b/m)
+    expect(await readKeysOn('node1')).toEqual(['early'])
   })
 
 if (!isReleaseRun)

@@ -12,6 +12,7 @@ import { task } from '#engine/task.ts'
 import { BrokenLog, closingRecords, endOfLog, readLogFile, type LogEnd, type LogFile } from '#etcd/log-end.ts'
 import { readLogIds, type LogIds } from '#etcd/log-ids.ts'
 import { BrokenDatabase } from '#etcd/snapshot/bbolt-bytes.ts'
+import { storedRevision } from '#etcd/snapshot/locks.ts'
 import { storedMembers } from '#etcd/snapshot/stored-members.ts'
 import type { NodeName } from '#inventory/model.ts'
 import { clusterOn } from '#inventory/paths/cluster-on.ts'
@@ -49,7 +50,8 @@ export async function withLogApplied(
     if (consistentIndex >= lastChange || stored.removed.includes(log.ids.memberId))
       return { host, path, log: { ...position, unconfirmed: 0 } }
     const unconfirmed = Math.max(0, lastChange - Math.max(state.commit, consistentIndex))
-    return { host, path: await applyToCopy(session, file, log), log: { ...position, unconfirmed } }
+    const revisionBefore = await readPages(session, file, storedRevision)
+    return { host, path: await applyToCopy(session, file, log), log: { ...position, unconfirmed, revisionBefore } }
   } catch (error) {
     // A failed connection is no doubt about the data, and the next run may succeed.
     if (!(error instanceof BrokenLog || error instanceof BrokenDatabase)) throw error

@@ -31,6 +31,8 @@ export interface SourceLog extends LogPosition {
   clusterId: string
   /** The number of applied entries of which the member did not know whether they were committed. */
   unconfirmed: number
+  /** The revision of the database without the log, if that was applied. A database has only committed writes. */
+  revisionBefore?: number
 }
 
 /**
@@ -116,9 +118,12 @@ export function isLogOverruled(log: SourceLog | undefined, all: readonly Pick<Re
   return all.some((other) => other.log?.clusterId === log.clusterId && other.log.term > log.term)
 }
 
-/** The cluster has surely reached this revision with the same writes, as an entry raises it by at most one. */
+/**
+ * The cluster has surely reached this revision with the same writes. An entry raises the revision by at most one, and
+ * some, such as a login or a new lease, do not raise it.
+ */
 function committedRevision({ revision = 0, log }: RecoverySource): number {
-  return revision - (log?.unconfirmed ?? 0)
+  return Math.max(revision - (log?.unconfirmed ?? 0), log?.revisionBefore ?? 0)
 }
 
 /** Returns the reason why the user must choose the source, or undefined if `newest` can be taken. */

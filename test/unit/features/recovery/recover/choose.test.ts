@@ -11,6 +11,9 @@ const damaged = source('node1', undefined, { doubt: 'its database cannot be read
 const logged = (name: string, revision: number, term: number, unconfirmed = 0, index = 50, clusterId = 'a') =>
   source(name, revision, { log: { clusterId, term, index, unconfirmed } })
 const ofLostMember = (revision: number) => source('backup', revision, { isOfLostMember: true })
+/** A survivor at revision 9 with three such entries, whose database was at `revisionBefore` without them. */
+const appliedFrom = (revisionBefore: number) =>
+  source('node1', 9, { log: { clusterId: 'a', term: 2, index: 50, unconfirmed: 3, revisionBefore } })
 const earlier = source('backup', 99, { isOfOtherCluster: true })
 
 test.each<[string, RecoverySource[], string | undefined, string]>([
@@ -31,6 +34,7 @@ test.each<[string, RecoverySource[], string | undefined, string]>([
   ['so does a lease or a user in it', [logged('node1', 9, 2), logged('node2', 9, 2, 1, 51)], undefined, 'node2'],
   ['a survivor has the writes of its own backup', [source('backup', 9), logged('node1', 9, 2, 3)], undefined, 'node1'],
   ['and those of any that it knows to be committed', [ofLostMember(6), logged('node1', 9, 2, 3)], undefined, 'node1'],
+  ['or has in its database', [ofLostMember(9), appliedFrom(9)], undefined, 'node1'],
   ['--from selects such a backup', [earlier, source('node1', 9)], 'backup', 'backup'],
   ['--from selects older data', [source('node1', 9), source('node2', 10)], 'node1', 'node1'],
   ['--from ignores a damaged survivor', [damaged, source('backup', 3)], 'backup', 'backup'],
@@ -49,6 +53,7 @@ test.each<[string, RecoverySource[], string | undefined, RegExp]>([
     /or values/,
   ],
   ['a backup may have other writes', [ofLostMember(7), logged('node1', 9, 2, 3)], undefined, /never have been/],
+  ['than the database has', [ofLostMember(9), appliedFrom(8)], undefined, /never have been/],
   ['nothing is readable', [damaged], undefined, /survivors cannot be read/],
   ['the named source is unreadable', [damaged, source('backup', 3)], 'node1', /node1 cannot be read/],
 ])('no source is chosen if %s', (_, sources, from, message) => {
