@@ -93,10 +93,16 @@ export function testJourney(journey: Journey, hosts: Hosts): void {
     if (isReverted)
       test('adopt --revert returns a member, and adopt --convert converts it again', async () => {
         const name = members[0]?.name ?? ''
+        // `rotate-certs` has revoked the certificates that it replaced, and the previous set-up does not know that.
+        if (isShortLived) {
+          const { code, stdout } = await site.run('adopt --revert', name, ...yes)
+          expect([code, stdout]).toEqual([3, expect.stringContaining('would admit certificates that were revoked')])
+        }
+        const consent = isShortLived ? ['--allow-access-changes'] : []
         const again = await observed(site, async () => {
-          await expectDone(site.run('adopt --revert', name, ...yes))
+          await expectDone(site.run('adopt --revert', name, ...yes, ...consent))
           await expectSettled(site)
-          return site.run('adopt --convert', ...convert)
+          return site.run('adopt --convert', ...convert, ...consent)
         })
         expect(summaryOf(again).restarted).toEqual([name])
         expect(idsOf(await readMembers(site))).toEqual(idsOf(members))
