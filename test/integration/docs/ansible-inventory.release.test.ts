@@ -11,7 +11,7 @@ import { mustRun } from '../../lab/process.ts'
 import { expectDone, problemText } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 
-const version = '2.19.15'
+const version = '2.22.1'
 const venv = join(cache, 'ansible-core', version)
 
 describe.runIf(isInstalled('python3'))("the example that reads Ansible's inventory", () => {
