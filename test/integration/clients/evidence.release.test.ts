@@ -137,6 +137,8 @@ test('change-ip names a program beside another one and a container, but no job w
 test('a new user stops etcd3 for Node.js until its restart, as up says', long, async () => {
   site.edit({ auth: { roles, users } })
   await expectDone(site.run(['auth enable', '--yes']))
+  // With Node.js 26, the library's gRPC cannot open a TLS connection to an IP address.
+  await hostOutput('node4', `echo ${labHost('node1').address} node1 >>/etc/hosts`)
   const service = `${await installEtcd3('node4')} >/run/answers <<'END'\n${nodeService}\nEND`
   const answer = (): Promise<string> => hostOutput('node4', 'tail -n 1 /run/answers')
   await startOn('node4', 'app', service)
@@ -163,7 +165,7 @@ const behindNat = `set -e
 const nodeService = `
   const read = (name) => require('fs').readFileSync('/etc/app/' + name)
   const client = new (require('etcd3').Etcd3)({
-    hosts: '${urlOf('node1')}',
+    hosts: 'https://node1:2379',
     credentials: { rootCertificate: read('ca.crt'), certChain: read('app.crt'), privateKey: read('app.key') },
     auth: { username: 'app', password: '${password}' },
   })
