@@ -63,14 +63,17 @@ type Listing = Record<string, { hosts?: string[]; children?: string[] }> & {
 }
 
 function readAnsible(): Listing {
-  const { error, status, stdout, stderr } = spawnSync('ansible-inventory', ['--inventory', source, '--list'], {
+  // Without --output, Ansible 2.22 masks the values of encrypted files. The pipe keeps them off the disk.
+  const list = 'ansible-inventory --inventory "$1" --list --output /dev/stdout | cat'
+  const { error, status, stdout, stderr } = spawnSync('bash', ['-o', 'pipefail', '-c', list, 'bash', source], {
     cwd: import.meta.dirname,
     // Otherwise Ansible only warns of a source that it cannot read, and leaves out its hosts.
     env: { ...process.env, ANSIBLE_INVENTORY_ANY_UNPARSED_IS_FAILED: 'true' },
     encoding: 'utf8',
     maxBuffer: Infinity,
   })
-  if (error) throw new Error(`cannot run ansible-inventory (${error.message}): install the package ansible-core`)
+  if (error) throw error
+  if (status === 127) throw new Error('cannot run ansible-inventory: install the package ansible-core')
   if (status !== 0) {
     const advice = /vault (secret|password)/i.test(stderr)
       ? ' to decrypt a file: set ANSIBLE_VAULT_PASSWORD_FILE to a file with the password of the vault'

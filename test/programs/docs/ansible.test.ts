@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process'
-import { cpSync, writeFileSync } from 'node:fs'
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
@@ -14,6 +14,7 @@ async function load(ansible?: string): Promise<string> {
   const cwd = await temporaryFolder(onTestFinished)
   cpSync(join(repository, 'docs/examples/ansible/inventory.ts'), join(cwd, 'inventory.ts'))
   if (ansible !== undefined) writeFileSync(join(cwd, 'ansible-inventory'), `#!/bin/sh\n${ansible}\n`, { mode: 0o755 })
+  for (const program of ['bash', 'cat']) symlinkSync(join('/bin', program), join(cwd, program))
   const script = `const { readInventory } = await import(${JSON.stringify(join(repository, 'src/inventory/load.ts'))})
     console.log(await readInventory('inventory.ts').then(
       ({ inventory: { nodes: { a } } }) => a.address + ' by ' + a.ssh.host,
