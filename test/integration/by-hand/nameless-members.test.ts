@@ -7,6 +7,7 @@ import { newCluster } from '../support/new-cluster.ts'
 import { expectEnd } from '../support/restores.ts'
 import { expectDone } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { untilAllHealthy } from '../support/until-healthy.ts'
 
 let site: Site
 
@@ -43,6 +44,7 @@ test('a voter that was added by hand, and has run, is not called never started',
 })
 
 test('a forced split between stopped members is found after a replacement', long, async () => {
+  await untilAllHealthy('node1')
   await expectDone(site.run(['member replace', 'node2', '--yes']))
   await expectDone(site.run(['stop', '--yes']))
   await hostOutput(

@@ -70,6 +70,8 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
 
   test('exec --rolling keeps each member stopped, whoever wants it, and starts the bound units before the next host', async () => {
     await hostOutput('node3', startCrashingClient)
+    // The leader's turn comes last, so node3 follows node2.
+    await hostOutput('node3', 'etcdctl move-leader "$(etcdctl member list | grep node3 | cut -d, -f1)"')
     // The unit of an earlier release lacks the condition.
     await hostOutput(
       'node1',
