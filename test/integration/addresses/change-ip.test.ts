@@ -9,7 +9,7 @@ import { startRecorder } from '../../instruments/recorder.ts'
 import { otherAddress, setAddresses } from '../../lab/addresses.ts'
 import { hostOutput, labHost, labReset, onHost, spareAddress, stateFiles, type NodeName } from '../../lab/lab.ts'
 import { enforcingSelinux } from '../distributions/selinux.ts'
-import { loadClientsAt, loadClients, expectHealthy } from '../support/cluster.ts'
+import { loadClientsAt, loadClients, expectHealthy, makeLeader } from '../support/cluster.ts'
 import { eventsOf, expectDone, expectProblem, problemText, summaryOf } from '../support/run-events.ts'
 import { newSite, type Site } from '../support/site.ts'
 import { untilAllHealthy, untilHealthy } from '../support/until-healthy.ts'
@@ -67,7 +67,7 @@ test('moves a leader whose host has both addresses without a failed write, and e
   // The test before took the address away. TCP waits longer after each lost packet, so node2 is back only after some seconds.
   await untilHealthy(async () => {
     await hostOutput('node1', 'etcdctl endpoint health --cluster')
-    await hostOutput('node1', 'etcdctl move-leader "$(etcdctl member list | grep node2 | cut -d, -f1)"')
+    await makeLeader('node2')
     return true
   })
   // A health check needs only the links to the leader. So the link between node2 and node3 can still be waiting.

@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { coded } from '../../facts.ts'
 import { disksMissing, whileFrozen } from '../../lab/disks.ts'
 import { hostOutput, onHost, type NodeName } from '../../lab/lab.ts'
+import { makeLeader } from '../support/cluster.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { eventText, expectDone, expectProblem } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
@@ -72,11 +73,9 @@ describe('our own member is not taken for another etcd', () => {
   })
 
   const blockWrites = async (): Promise<void> => void (await hostOutput('node1', 'etcdctl put frozen 1; sleep 1'))
-  const leaveLeadership = (): Promise<unknown> =>
-    onHost('node3', 'etcdctl move-leader $(etcdctl member list | sed -n "/node1/s/,.*//p")')
 
   test.skipIf(lacksDisks)('if it waits for its disk', async () => {
-    await leaveLeadership()
+    await makeLeader('node1')
     await whileFrozen('node3-data', async () => {
       await blockWrites()
       const status = await statusOf(site)
@@ -94,7 +93,7 @@ describe('our own member is not taken for another etcd', () => {
     'if it cannot be killed, and its host stays recorded after a removal',
     { timeout: 300_000 },
     async () => {
-      await leaveLeadership()
+      await makeLeader('node1')
       const expectUnkillable = async (): Promise<void> => {
         const status = await statusOf(site)
         expect(status.of('node3')?.trouble, status.text).toMatch(/^etcd waits for its disk .* cannot be killed/)

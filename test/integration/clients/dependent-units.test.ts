@@ -4,6 +4,7 @@ import { coded } from '../../facts.ts'
 import { debianMissing } from '../../lab/debian.ts'
 import { hostOutput, labReset } from '../../lab/lab.ts'
 import { databaseSizes, fragment, smallQuota, untilFree } from '../maintain/fragment.ts'
+import { makeLeader } from '../support/cluster.ts'
 import { dependentUnits, installScript, processesOf, startCrashingClient } from '../support/dependent-units.ts'
 import { newCluster } from '../support/new-cluster.ts'
 import { expectStillLeads, installPatroni, startPatroni } from '../support/patroni.ts'
@@ -71,7 +72,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
   test('exec --rolling keeps each member stopped, whoever wants it, and starts the bound units before the next host', async () => {
     await hostOutput('node3', startCrashingClient)
     // The leader's turn comes last, so node3 follows node2.
-    await hostOutput('node3', 'etcdctl move-leader "$(etcdctl member list | grep node3 | cut -d, -f1)"')
+    await makeLeader('node3')
     // The unit of an earlier release lacks the condition.
     await hostOutput(
       'node1',

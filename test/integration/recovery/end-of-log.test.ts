@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 
 import { hostOutput, labReset, type NodeName } from '../../lab/lab.ts'
 import { labRelease, newestRelease, usualRelease } from '../../lab/releases/versions.ts'
+import { makeLeader } from '../support/cluster.ts'
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
 import { eventText, expectDone, notesOf } from '../support/run-events.ts'
 import { cases, isReleaseRun } from '../support/tier.ts'
@@ -98,7 +99,3 @@ if (!isReleaseRun)
     await expectDone(site.run(['snapshot restore', '--replace', file, '--yes']))
     expect(await hostOutput('node1', 'etcdctl user list')).toMatch(/^newcomer$/m)
   })
-
-async function makeLeader(host: NodeName): Promise<void> {
-  await hostOutput(host, `etcdctl move-leader "$(etcdctl member list | grep ${host} | cut -d, -f1)"`)
-}

@@ -81,6 +81,10 @@ export async function leadership(host: NodeName, { waitS = 5 } = {}): Promise<{ 
   return { leader, term: status.raftTerm }
 }
 
+export async function makeLeader(host: NodeName): Promise<void> {
+  await hostOutput(host, `etcdctl move-leader "$(etcdctl member list | grep ${host} | cut -d, -f1)"`)
+}
+
 export async function expectHealthy(host: NodeName): Promise<void> {
   await hostOutput(host, 'etcdctl endpoint health --cluster')
 }
