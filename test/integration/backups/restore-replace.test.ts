@@ -19,6 +19,7 @@ import {
 } from '../support/restores.ts'
 import { expectDone, notesOf } from '../support/run-events.ts'
 import { openSiteStore } from '../support/store.ts'
+import { untilUnlocked } from '../support/until-unlocked.ts'
 
 const hosts: NodeName[] = ['node1', 'node2', 'node3']
 const long = { timeout: 400_000 }
@@ -84,6 +85,7 @@ test('a restore continues without hosts that are dead, or die meanwhile', long, 
   const again = advised(died, /--gone node3,node4/)
   // After an interruption, a boot starts the members again, and they accept another write.
   await site.run(again, { killAtStep: 'run' })
+  await untilUnlocked(['node1', 'node2'])
   await Promise.all((['node1', 'node2'] as const).map((host) => hostOutput(host, 'systemctl start etcd')))
   await hostOutput('node1', `${ownEtcdctl} --command-timeout=30s put meanwhile again`)
   await expectEnd(site.run(again), 0, /formed again without its dead hosts/)

@@ -11,6 +11,7 @@ import { expectStillLeads, installPatroni, startPatroni } from '../support/patro
 import { allowReboots } from '../support/reboots.ts'
 import { eventsOf, eventText, expectDone, expectOutcome } from '../support/run-events.ts'
 import type { Site } from '../support/site.ts'
+import { untilUnlocked } from '../support/until-unlocked.ts'
 import { members, readSettingsFor } from './programs.ts'
 
 // The tests depend on each other. node1 has Patroni with Requires=, node2 each kind of dependency, node3 those without BindsTo=.
@@ -121,7 +122,7 @@ describe.runIf(debianMissing() === undefined)('units that depend on etcd', { tim
   test('after an interrupted run and a start by hand, status and up still know them', async () => {
     const args = ['exec', '--rolling', '--on', 'node2', '--', 'true']
     await site.run(args, { killAfter: '"change-end".*"stop the member"' })
-    await expect.poll(() => hostOutput('node2', 'ls /run/etcd-deploy/etcd')).not.toMatch(/holder/)
+    await untilUnlocked(['node2'])
     expect((await site.run('status')).stdout).toContain('app-bound.service')
     await hostOutput('node2', 'systemctl start etcd; systemctl is-active etcd')
     expect(await runningBound()).toEqual([])

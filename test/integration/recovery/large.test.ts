@@ -9,6 +9,7 @@ import { expectEqualVoters, makeLarge } from '../support/large-database.ts'
 import { ownEtcdctl, untilLeaderless } from '../support/lost-hosts.ts'
 import { advised, readDataOn, expectEnd } from '../support/restores.ts'
 import { expectDone, notesOf } from '../support/run-events.ts'
+import { untilUnlocked } from '../support/until-unlocked.ts'
 import { deployClusterOn, database, loseHosts, lost, put, recover, three } from './lost-quorum.ts'
 
 const serves = 'the cluster serves'
@@ -84,6 +85,7 @@ test('large survivors are compared on their hosts, and the second is a source if
   const killed = await site.run(command, { killAfter: '"change-end".*add node2 to the cluster' })
   expect(JSON.stringify(killed)).not.toContain('the survivors may differ')
   await hostOutput('node1', 'tc qdisc add dev eth0 root tbf rate 1mbit burst 32kb latency 400ms')
+  await untilUnlocked(['node2'])
   await hostOutput('node2', 'systemctl start --no-block etcd')
   await expect
     .poll(() => hostOutput('node2', 'ls /var/lib/etcd/member/snap || :'), { timeout: 60_000 })
