@@ -65,8 +65,8 @@ ${largeSecondsTable(large)}
 
 ${commandsSection(lives)}## Revocation list
 
-A new connection took 11.6 ms with an empty list, and 19.5 ms with 2,000 entries (98 kB). The fastest tenth took at most 6.5 and 11.0 ms.
+A new connection took 8.7 ms with an empty list, and 15.7 ms with 2,000 entries (98 kB). The fastest tenth took at most 7.8 and 12.1 ms.
 \`node bench/revocation-list.ts\` opens 1,000 connections for each list, in turns, to one member with etcd 3.6.18. Each makes a full TLS handshake
-and one request. These medians were measured on two cores that other work kept busy.
+and one request. The first two times are medians.
 `
 }
